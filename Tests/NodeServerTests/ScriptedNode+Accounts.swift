@@ -16,6 +16,16 @@ extension ScriptedNode {
     return body(&ledger)
   }
 
+  func visitLedger(
+    _ consistency: ReadConsistency,
+    _ visit: @escaping @Sendable (inout LedgerState) -> @Sendable () -> Void,
+    refused: @escaping @Sendable (ReadProblem) -> Void
+  ) {
+    if consistency == .linearizable, let confirmation { return refused(confirmation) }
+    var ledger = LedgerState(seed: 1)
+    visit(&ledger)()
+  }
+
   func publishedPolicy() -> ClusterPolicy { status().policy }
   func arrangeAccounts() async {}
   func noteBackup() async {}

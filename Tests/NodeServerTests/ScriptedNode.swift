@@ -66,8 +66,11 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
     }
   }
 
-  func lookup(_ id: TransactionID) async -> (known: TransactionLookup, isPending: Bool)? {
-    known.map { ($0, isPending) }
+  func lookup(_ id: TransactionID, _ consistency: ReadConsistency) async throws(ReadProblem) -> (
+    known: TransactionLookup, isPending: Bool
+  )? {
+    if consistency == .linearizable { try await confirmReads() }
+    return known.map { ($0, isPending) }
   }
 
   func record(at sequence: EventSequence) async -> PaymentRecord? { logged.map(Self.record) }
@@ -195,5 +198,14 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
     from oldSize: UInt64, to size: UInt64
   ) async throws(EvidenceRefusal) -> [Digest256] {
     [Digest256Hasher.digest(Array("\(oldSize) \(size)".utf8).span.bytes)]
+  }
+}
+
+extension PaymentResource {
+  func submit(
+    one record: SubmittedRecords, wantsEntries: Bool,
+    completion: @escaping @Sendable (SubmissionAnswer) -> Void
+  ) {
+    Task { completion(await submit(record, wantsEntries: wantsEntries)) }
   }
 }

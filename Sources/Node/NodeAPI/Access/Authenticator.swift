@@ -40,6 +40,19 @@ package final class Authenticator: Sendable {
     }
   }
 
+  /// The content of the header field `Authorization`.
+  private enum Bearer {
+    case key(String)
+    case unverifiedToken(String)
+    case token(Result<TokenVerifier.Claims, TokenRefusal>)
+  }
+
+  /// The label under which a refusal is counted, by its code.
+  private static let mechanisms: [String: String] = [
+    HTTPProblem.apiKeyInvalid.code: "api_key", HTTPProblem.tokenRefused(.malformed).code: "jwt",
+    HTTPProblem.credentialsMissing.code: "none", HTTPProblem.credentialsDisagree.code: "several",
+  ]
+
   let mode: AuthenticationMode
   /// The interval that contains the true time, seconds since 1970.
   private let trueSeconds: @Sendable () -> ClosedRange<Int64>
@@ -66,26 +79,47 @@ package final class Authenticator: Sendable {
     for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState,
     catchUp: () async throws(HTTPProblem) -> Void = {}
   ) async throws(HTTPProblem) -> RequestParty {
-    guard mode != .off, !endpoint.roles.isEmpty else { return .anyone }
+    guard checks(credentials, at: endpoint) else { return .anyone }
     let hasNone = credentials.certificate == nil && credentials.authorization == nil
-    // Certificates gave all rights before.
-    if mode == .optional, credentials.authorization == nil { return .anyone }
+    var bearer: Bearer? = bearer(in: credentials)
+    if case .unverifiedToken(let text)? = bearer, let tokens {
+      do { bearer = .token(.success(try await tokens.claims(of: text))) } catch {
+        bearer = .token(.failure(error))
+      }
+    }
     do throws(HTTPProblem) {
       // Read once: a key that arrives between two reads would look like a wrong one.
       let known = state()
-      do { return try await party(for: endpoint, credentials, by: known) } catch {
+      do { return try party(for: endpoint, credentials.certificate, bearer, by: known) } catch {
         guard mayBeNew(error, credentials, known.table) else { throw error }
       }
       try await catchUp()
-      return try await party(for: endpoint, credentials, by: state())
+      return try party(for: endpoint, credentials.certificate, bearer, by: state())
     } catch {
-      if error == .apiKeyInvalid { counters.authenticationFailures.add("api_key") }
+      if let mechanism = Self.mechanisms[error.code] {
+        counters.authenticationFailures.add(mechanism)
+      }
       if error.status == 401 {
         // Valid credentials of other clients behind the same address stay accepted.
         guard hasNone || failures.add(credentials.address) else { throw .tooManyFailures }
       }
       throw error
     }
+  }
+
+  /// The party that sent a request, if it is admitted without waiting for anything. Refusals are
+  /// neither explained nor counted here.
+  package func knownParty(
+    for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState
+  ) -> RequestParty? {
+    guard checks(credentials, at: endpoint) else { return .anyone }
+    return try? party(for: endpoint, credentials.certificate, bearer(in: credentials), by: state())
+  }
+
+  private func checks(_ credentials: Credentials, at endpoint: Endpoint) -> Bool {
+    // Certificates gave all rights before.
+    mode != .off && !endpoint.roles.isEmpty
+      && (mode != .optional || credentials.authorization != nil)
   }
 
   /// Whether the cause of a refusal may be a key or a rule that this node has not applied yet. An
@@ -101,12 +135,13 @@ package final class Authenticator: Sendable {
   }
 
   private func party(
-    for endpoint: Endpoint, _ credentials: Credentials, by state: AccessState
-  ) async throws(HTTPProblem) -> RequestParty {
+    for endpoint: Endpoint, _ certificate: CertificateVerdict?, _ bearer: Bearer?,
+    by state: AccessState
+  ) throws(HTTPProblem) -> RequestParty {
     guard state.leaderlessNanoseconds ?? 0 < Self.leaderlessNanosecondsMax else {
       throw .accessUnknown
     }
-    let principal = try await principal(credentials, state.table, trueSeconds())
+    let principal = try principal(certificate, bearer, state.table, trueSeconds())
     // Swift compares texts by meaning: some names with other characters would equal valid ones.
     let rules = AccessAction.isPrincipal(principal) ? state.table.rules[principal] : nil
     guard let party = RequestParty(principal, rules ?? [], roles: endpoint.roles) else {
@@ -120,21 +155,20 @@ package final class Authenticator: Sendable {
   static let tokenPrefix = "jwt:"
 
   private func principal(
-    _ credentials: Credentials, _ table: AccessTable, _ now: ClosedRange<Int64>
-  ) async throws(HTTPProblem) -> String {
+    _ certificate: CertificateVerdict?, _ bearer: Bearer?, _ table: AccessTable,
+    _ now: ClosedRange<Int64>
+  ) throws(HTTPProblem) -> String {
     var names: [String] = []
-    switch credentials.certificate {
+    switch certificate {
     case .success(let party):
       guard case .client(_, let name) = party else { throw .certificateRefused(.otherParty(party)) }
       names.append(name)
     case .failure(let refusal): throw .certificateRefused(refusal)
     case nil: break
     }
-    if let authorization = credentials.authorization {
-      names.append(try await principal(authorization, table, now))
-    }
-    guard let name = names.first else { throw failure("none", .credentialsMissing) }
-    guard names.allSatisfy({ $0 == name }) else { throw failure("several", .credentialsDisagree) }
+    if let bearer { names.append(try principal(bearer, table, now)) }
+    guard let name = names.first else { throw .credentialsMissing }
+    guard names.allSatisfy({ $0 == name }) else { throw .credentialsDisagree }
     return name
   }
 
@@ -146,29 +180,31 @@ package final class Authenticator: Sendable {
     return isBearer ? String(decoding: parts[1], as: UTF8.self) : ""
   }
 
-  /// The principal of a key or a token.
-  private func principal(
-    _ authorization: String, _ table: AccessTable, _ now: ClosedRange<Int64>
-  ) async throws(HTTPProblem) -> String {
-    let text = Self.bearer(authorization)
+  private func bearer(in credentials: Credentials) -> Bearer? {
+    guard let text = credentials.authorization.map(Self.bearer(_:)) else { return nil }
     // Keys have no dots, and tokens have two.
-    if let tokens, text.utf8.contains(UInt8(ascii: ".")) {
-      do throws(TokenRefusal) {
-        let claims = try await tokens.claims(of: text)
-        try claims.check(now)
-        return Self.tokenPrefix + claims.subject
-      } catch { throw failure("jwt", .tokenRefused(error)) }
-    }
-    guard let key = APIKeyText(text)?.key(in: table),
-      key.expiresNanoseconds.map({ now.lowerBound < $0 / 1_000_000_000 }) ?? true
-    else { throw .apiKeyInvalid }
-    return key.principal
+    guard let tokens, text.utf8.contains(UInt8(ascii: ".")) else { return .key(text) }
+    return tokens.knownClaims(of: text).map { .token(.success($0)) } ?? .unverifiedToken(text)
   }
 
-  /// Counts a refusal by the mechanism that failed.
-  private func failure(_ mechanism: String, _ problem: HTTPProblem) -> HTTPProblem {
-    counters.authenticationFailures.add(mechanism)
-    return problem
+  /// The principal of a key or a token.
+  private func principal(
+    _ bearer: Bearer, _ table: AccessTable, _ now: ClosedRange<Int64>
+  ) throws(HTTPProblem) -> String {
+    switch bearer {
+    case .unverifiedToken: throw .accessUnknown
+    case .token(let verified):
+      do throws(TokenRefusal) {
+        let claims = try verified.get()
+        try claims.check(now)
+        return Self.tokenPrefix + claims.subject
+      } catch { throw .tokenRefused(error) }
+    case .key(let text):
+      guard let key = APIKeyText(text)?.key(in: table),
+        key.expiresNanoseconds.map({ now.lowerBound < $0 / 1_000_000_000 }) ?? true
+      else { throw .apiKeyInvalid }
+      return key.principal
+    }
   }
 }
 

@@ -28,8 +28,9 @@ extension NodeResources {
     guard request.admitAgain != nil else { return answer }
     let isRead = endpoint.hasBody ? (try? request.query.isDryRun) == true : endpoint.readsOnce
     guard isRead else { return answer }
-    // The node has then published the rights as of all that was read.
-    _ = try? await feed.node.appliedEnd()
+    // The node has then published the rights as of all that was read. A read of the ledger
+    // publishes them itself.
+    if !endpoint.isShortRead { _ = try? await feed.node.appliedEnd() }
     guard let renewed = try await admittedAgain(request) else { return answer }
     return try await answerWithPresentRights(renewed, at: endpoint)
   }

@@ -187,6 +187,9 @@ package final class TokenVerifier: Sendable {
     }
     return claims
   }
+
+  /// The claims of a token whose signature was already verified with the present keys.
+  func knownClaims(of token: String) -> Claims? { state.withLock { $0.verified[token] } }
 }
 
 extension TokenVerifier {

@@ -10,10 +10,7 @@ extension Endpoint {
   static let dates = [
     Endpoint(
       "POST", "/v1/periods/close", for: [.policy], "permanently closes all days up to a date",
-      parameters: [dryRun]
-    ) {
-      request, node async throws(HTTPProblem) in try await operate(ClosePeriod.self, request, node)
-    },
+      making: ClosePeriod.self),
     Endpoint(
       "GET", "/v1/periods", for: AccessRole.allCases,
       "reports the zone of the books and the closings",

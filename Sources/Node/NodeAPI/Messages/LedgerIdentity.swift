@@ -15,9 +15,12 @@ final class LedgerIdentity: Sendable {
 
   init(_ feed: Feed) { self.feed = feed }
 
+  /// The identity, if it was already read.
+  var knownText: String? { state.withLock { $0.text } }
+
   /// Nil while the log is empty, or its first batch cannot be read.
   func text() async -> String? {
-    if let text = state.withLock({ $0.text }) { return text }
+    if let knownText { return knownText }
     guard feed.node.publishedEnd().sequence > .zero else { return nil }
     let (asked, isFirst) = state.withLock { state in
       let asked = state.firstAsked ?? .now
@@ -27,7 +30,7 @@ final class LedgerIdentity: Sendable {
     while state.withLock({ $0.text == nil }), .now < asked + Self.patience,
       (try? await Task.sleep(for: .milliseconds(1))) != nil
     {}
-    return state.withLock { $0.text }
+    return knownText
   }
 
   private func read() async {

@@ -12,14 +12,14 @@ struct QueryText {
 
   /// Parses a query. Names that are not in `known`, and repeated names, are errors.
   init(_ query: Substring, known: [String]) throws(HTTPProblem) {
-    for part in query.split(separator: "&") {
-      let mark = part.firstIndex(of: "=") ?? part.endIndex
-      let rest = mark == part.endIndex ? "" : part[part.index(after: mark)...]
+    for part in Array(query.utf8).split(separator: UInt8(ascii: "&")) {
+      let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex
+      let rest = part[mark...].dropFirst()
       guard let nameBytes = Self.decoded(part[..<mark]), let value = Self.decoded(rest) else {
         throw HTTPProblem(
           400, "parameter_malformed",
           "A % in the query must be followed by two hexadecimal digits",
-          field: String(part[..<mark].prefix(100)))
+          field: String(String(decoding: part[..<mark], as: UTF8.self).prefix(100)))
       }
       let name = String(decoding: nameBytes, as: UTF8.self)
       let isPair = name.utf8.starts(with: Self.pairStart) && name.utf8.elementsEqual(nameBytes)
@@ -55,9 +55,10 @@ struct QueryText {
   }
 
   /// Decodes percent escapes; nil if a % is not followed by two hexadecimal digits.
-  static func decoded(_ text: Substring, plusIsSpace: Bool = true) -> [UInt8]? {
+  static func decoded(_ text: ArraySlice<UInt8>, plusIsSpace: Bool = true) -> [UInt8]? {
     var decoded: [UInt8] = []
-    var rest = text.utf8[...]
+    decoded.reserveCapacity(text.count)
+    var rest = text
     while let byte = rest.popFirst() {
       switch byte {
       case UInt8(ascii: "+") where plusIsSpace: decoded.append(UInt8(ascii: " "))

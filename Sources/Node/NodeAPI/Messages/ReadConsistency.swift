@@ -13,7 +13,9 @@ package enum ReadConsistency: String, Hashable, Sendable {
 
 extension QueryText {
   /// The value of the parameter `consistency`, or `usual` if it is absent.
-  func consistency(default usual: ReadConsistency) throws(HTTPProblem) -> ReadConsistency {
+  func consistency(default usual: ReadConsistency = .linearizable) throws(HTTPProblem)
+    -> ReadConsistency
+  {
     try value(ReadConsistency.parameter, mustBe: "local or linearizable", ReadConsistency.init)
       ?? usual
   }

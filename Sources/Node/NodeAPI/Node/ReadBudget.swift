@@ -74,6 +74,14 @@ final class ReadBudget: Sendable {
     return try await body()
   }
 
+  /// Takes a turn without memory, unless the read would have to wait for it.
+  func takeFreeTurn(in lane: Lane) -> Bool {
+    uses.withLock { $0[lane.rawValue].waiters.isEmpty && $0[lane.rawValue].take(0, in: lane) }
+  }
+
+  /// Ends a turn from ``takeFreeTurn(in:)``.
+  func returnTurn(in lane: Lane) { release(lane, turnCount: 1, byteCount: 0) }
+
   private func enter(_ lane: Lane, _ byteCount: Int) async -> Bool {
     let (hasTurn, waiter) = uses.withLock { uses -> (Bool, Waiter?) in
       let place: Int = lane.rawValue

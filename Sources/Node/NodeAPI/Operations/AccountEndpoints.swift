@@ -10,7 +10,8 @@ extension Endpoint {
     Endpoint(
       "GET", "/v1/accounts/{account}/entries", for: [.readBalances],
       "lists the entries of an account",
-      parameters: EntriesQuery.parameters + [ReadConsistency.parameter], entries),
+      parameters: EntriesQuery.parameters + [ReadConsistency.parameter], isShortRead: true,
+      entries),
     Endpoint(
       "GET", "/v1/accounts/{account}/statement", for: [.readBalances],
       "returns the statement of an account for a period",
@@ -20,7 +21,7 @@ extension Endpoint {
       "GET", "/v1/accounts/{account}", for: [.readBalances],
       "reports an account, now or in the past",
       parameters: ["currency", "at_sequence", "at", "on", "nearest", ReadConsistency.parameter],
-      account),
+      isShortRead: true, account, shortcut: shortAccount),
     Endpoint(
       "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
       parameters: AccountSearch.parameters + [ReadConsistency.parameter], list),
@@ -48,12 +49,47 @@ extension Endpoint {
       throw .parameter("on", "Give on without at and at_sequence")
     }
     let (key, state) = try await node.account(named: request)
-    if let day { return try await node.sums(of: key, on: day) }
-    if let sequence { return try await node.sums(of: key, after: sequence) }
-    if let time { return try await node.balance(of: key, at: time) }
-    let metadata = try await node.metadata(of: [(key, state)], isLong: false)
+    let isPast: Bool = day != nil || sequence != nil || time != nil
+    return try await node.offLoop(if: isPast) { () async throws(HTTPProblem) in
+      if let day { return try await node.sums(of: key, on: day) }
+      if let sequence { return try await node.sums(of: key, after: sequence) }
+      if let time { return try await node.balance(of: key, at: time) }
+      return response(key, state, try await node.metadata(of: [(key, state)], isLong: false)[0])
+    }
+  }
+
+  @Sendable private static func shortAccount(_ request: EndpointRequest, _ node: NodeResources)
+    throws(HTTPProblem) -> ShortRequest?
+  {
+    let query: QueryText = request.query
+    guard query.pairs.allSatisfy({ $0.name == "currency" || $0.name == ReadConsistency.parameter }),
+      let currency = node.rules.currency(query["currency"])
+    else { return nil }
+    let name: [UInt8] = try request.party.accountName(Array(request.name.utf8))
+    let key: AccountKey = AccountKey(name: name, currency: currency)
+    return .read(try query.consistency()) { ledger in
+      guard let state = ledger.state(of: key) else {
+        let others: [Currency] = ledger.currencies(of: name)
+        return { .response(HTTPAnswer(.unknownAccount(key, others: others))) }
+      }
+      if state.terms.metadataSequence == .zero {
+        return { .response(response(key, state, Metadata())) }
+      }
+      return {
+        .continuing { () async throws(HTTPProblem) in
+          try await node.budget.run(in: .request) { () async throws(HTTPProblem) in
+            response(key, state, try await node.metadata(of: [(key, state)], isLong: false)[0])
+          }
+        }
+      }
+    }
+  }
+
+  private static func response(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
+    -> HTTPAnswer
+  {
     var json = JSONWriter(capacity: 512)
-    json.account(key, state, metadata[0])
+    json.account(key, state, metadata)
     return HTTPAnswer(200, json.bytes)
   }
 
@@ -140,90 +176,6 @@ extension Endpoint {
       ]
     }
     return HTTPAnswer(200, ["currencies": list])
-  }
-}
-
-extension NodeResources {
-  /// Confirms a read that is linearizable unless its query says otherwise.
-  func confirm(_ query: QueryText) async throws(HTTPProblem) {
-    try await confirm(query.consistency(default: .linearizable))
-  }
-
-  /// The parameter `currency`; USD if it is absent.
-  func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
-    if let currency = rules.currency(query["currency"]) { return currency }
-    try await confirm(query)
-    var rules = rules
-    rules.definedCurrencies = try await withLedger { $0.currencyList }
-    guard let currency = rules.currency(query["currency"]) else {
-      throw HTTPProblem(PaymentProblem.currencyUnknown)
-    }
-    return currency
-  }
-
-  /// The account that a request's path and query name, as it is now.
-  func account(
-    named request: EndpointRequest
-  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
-    try await account(Array(request.name.utf8), in: request)
-  }
-
-  /// The same with a name from elsewhere.
-  func account(
-    _ given: [UInt8], in request: EndpointRequest
-  ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
-    guard let name = try? NameText.accountName(given) else {
-      throw HTTPProblem(
-        400, "account_invalid",
-        "An account has 1 to \(NameText.nameScalarCountMax) characters without control or "
-          + "invisible ones", field: "account")
-    }
-    try request.party.require(name, field: "account")
-    let key = AccountKey(name: name, currency: try await currency(request.query))
-    let wantsNearest = try request.query.choice("nearest", ["false", "true"]) == "true"
-    try await confirm(request.query)
-    let (state, others) = try await withLedger { ledger in
-      let state = ledger.state(of: key)
-      return (state, state == nil ? ledger.currencies(of: name).map(\.code) : [])
-    }
-    guard let state else {
-      var problem = HTTPProblem(
-        404, OutcomeCode.unknownAccount.name,
-        "There is no account \(String(decoding: name, as: UTF8.self)) in \(key.currency.code)"
-          + (others.isEmpty ? "" : "; it has " + others.joined(separator: ", ")),
-        field: others.isEmpty ? "account" : "currency")
-      problem.currencies = others
-      if wantsNearest, others.isEmpty {
-        problem.nearest = try await nearest(to: name, for: request.party)
-      }
-      throw problem
-    }
-    return (key, state)
-  }
-
-  /// A name like this one among the accounts that a client may read.
-  private func nearest(to name: [UInt8], for party: RequestParty) async throws(HTTPProblem)
-    -> [UInt8]?
-  {
-    do { try await accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
-    let allowed = party.prefixes(within: [])
-    return try await withLedger(isLong: true) { $0.nearestName(to: name, within: allowed) }
-  }
-
-  /// The metadata of accounts, from the log.
-  func metadata(
-    of accounts: [(key: AccountKey, state: AccountState)], isLong: Bool
-  ) async throws(HTTPProblem) -> [Metadata] {
-    let sequences = accounts.map(\.state.terms.metadataSequence)
-    let wanted = Set(sequences).subtracting([.zero]).sorted()
-    guard !wanted.isEmpty else { return sequences.map { _ in Metadata() } }
-    return try await readFiles(for: isLong ? .longRead : .shortRequest) { reader in
-      var found: [EventSequence: ClientOperation] = [:]
-      for sequence in wanted {
-        found[sequence] = try reader.operation(at: sequence).operation
-      }
-      return zip(accounts, sequences).map { found[$1]?.metadata(of: $0.key) ?? Metadata() }
-    }
   }
 }
 

@@ -101,7 +101,23 @@ extension NodeResources {
     } catch {
       throw HTTPProblem(error)
     }
-    return entries.map { given in
+    return entries.withReferences(from: originals)
+  }
+}
+
+extension [BookEntry] {
+  /// The entries with the references of the holds and payments that they refer to; nil unless all
+  /// of those are among their own operations.
+  var withOwnReferences: [BookEntry]? {
+    let names: [StepName] = compactMap(\.originalName)
+    guard !names.isEmpty else { return self }
+    var originals: Originals = Originals()
+    originals.add(compactMap(\.operation))
+    return originals.missing(for: names).isEmpty ? withReferences(from: originals) : nil
+  }
+
+  fileprivate func withReferences(from originals: Originals) -> [BookEntry] {
+    map { given in
       var entry: BookEntry = given
       if let name = entry.originalName { entry.takeReference(of: name, from: originals) }
       return entry

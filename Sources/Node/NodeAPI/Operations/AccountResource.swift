@@ -121,6 +121,37 @@ extension NodeResources {
     }
   }
 
+  /// Confirms a read and calls `body`, in one hand-over to the node loop. `completion` runs there.
+  func readLedger<Value: Sendable>(
+    _ consistency: ReadConsistency, _ body: @escaping @Sendable (inout LedgerState) -> Value,
+    completion: @escaping @Sendable (Result<Value, ReadProblem>) -> Void
+  ) {
+    ledger.visitLedger(consistency) { state in
+      let value: Value = body(&state)
+      return { completion(.success(value)) }
+    } refused: {
+      completion(.failure($0))
+    }
+  }
+
+  /// The same for a task.
+  func readLedger<Value: Sendable>(
+    _ consistency: ReadConsistency, _ body: @escaping @Sendable (inout LedgerState) -> Value
+  ) async throws(HTTPProblem) -> Value {
+    let result: Result<Value, ReadProblem> = await withCheckedContinuation { continuation in
+      readLedger(consistency, body) { continuation.resume(returning: $0) }
+    }
+    return try result.mapError { HTTPProblem($0) }.get()
+  }
+
+  /// Reads the ledger's currencies, and keeps them for later ``rules``.
+  func readCurrencies(_ consistency: ReadConsistency) async throws(HTTPProblem) -> CurrencyList {
+    let known: CurrencyList = try await readLedger(consistency) { $0.currencyList }
+    // The ledger never loses a currency.
+    currencies.withLock { if known.all.count > $0.all.count { $0 = known } }
+    return known
+  }
+
   /// See ``AccountResource/readFiles(for:_:)``.
   func readFiles<Value: Sendable>(
     for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value

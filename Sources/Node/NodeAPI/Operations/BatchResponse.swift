@@ -31,12 +31,12 @@ package final class BatchResponse: Sendable {
   private let elementCount: Int
   private let run: OperationRun
   private let reader: RequestParty?
-  private let isLines: Bool
+  private let content: BodyContent
   private let rest: Mutex<ArraySlice<Part>>
 
   /// Precondition: there are elements. `run` has those that are not refused.
-  init(_ run: OperationRun, refused: [Refused], for party: RequestParty, isLines: Bool) {
-    (self.refused, self.run, self.isLines) = (refused, run, isLines)
+  init(_ run: OperationRun, refused: [Refused], for party: RequestParty, as content: BodyContent) {
+    (self.refused, self.run, self.content) = (refused, run, content)
     (reader, elementCount) = (party.with(.readBalances), run.operations.count + refused.count)
     var (parts, last, stepCount) = ([Part](), Part(elements: 0..<0, operations: 0..<0), 0)
     for place in 0..<elementCount {
@@ -65,8 +65,16 @@ package final class BatchResponse: Sendable {
       pieces += await nextParts()
     }
     var answer = HTTPAnswer(200, pieces.removeFirst())
-    answer.pieces = pieces
+    (answer.pieces, answer.contentType) = (pieces, content.mediaType)
     if !isOver { answer.stream = .list(self) }
+    return answer
+  }
+
+  /// The whole response, if the results of all operations are at hand.
+  func whole(with results: [OperationRun.Outcome]) -> HTTPAnswer {
+    let all: Part = Part(elements: 0..<elementCount, operations: run.operations.indices)
+    var answer: HTTPAnswer = HTTPAnswer(200, text(of: all, with: results))
+    answer.contentType = content.mediaType
     return answer
   }
 
@@ -86,7 +94,11 @@ package final class BatchResponse: Sendable {
   }
 
   private func text(of part: Part) async -> [UInt8] {
-    let results = run.needsResults ? await run.results(part.operations) : nil
+    text(of: part, with: run.needsResults ? await run.results(part.operations) : nil)
+  }
+
+  private func text(of part: Part, with results: [OperationRun.Outcome]?) -> [UInt8] {
+    let isLines: Bool = content == .jsonLines
     var json = JSONWriter(capacity: (run.wantsEntries ? 1536 : 160) * part.elements.count)
     if !isLines { json.prefix(part.elements.lowerBound == 0 ? "[" : ",") }
     var next = part.operations.lowerBound

@@ -63,6 +63,9 @@ extension NodeResources {
   /// A payment without an id, and the contents of its request that the payment does not have.
   typealias AnonymousPayment = (payment: ClientOperation, ignored: [UInt8])
 
+  /// Whether a single payment without an id gets one from its contents.
+  var derivesIDs: Bool { DuplicateWindow(status.publishedPolicy()) != nil }
+
   /// The id of a single payment by its contents. Nil if the rule is off, or if the request is
   /// invalid. `parse` returns nil if the client has given an id.
   func idByContent(
@@ -89,7 +92,7 @@ extension NodeResources {
     let neighbours = [number - 1, number + 1].map {
       window.id(of: payment, ignored: ignored, inWindow: $0)
     }
-    for id in neighbours where (try? await ledger.lookup(id))?.isPending == true {
+    for id in neighbours where (try? await ledger.lookup(id, .local))?.isPending == true {
       return DerivedID(id: id, window: window)
     }
     // A payment from before the level was raised has an id without the ignored contents.

@@ -10,29 +10,17 @@ extension Endpoint {
   /// slashes.
   static let holds = [
     Endpoint(
-      "POST", "/v1/holds", for: [.pay], "places a hold, which reserves money", parameters: [dryRun]
-    ) {
-      request, node async throws(HTTPProblem) in
-      try await operate(HoldOperation.self, request, node)
-    },
+      "POST", "/v1/holds", for: [.pay], "places a hold, which reserves money",
+      making: HoldOperation.self),
     Endpoint(
       "POST", "/v1/holds/{hold}/capture", for: [.pay, .capture], "captures a hold",
-      parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(CaptureOperation.self, variable: "hold", request, node)
-    },
+      making: CaptureOperation.self, variable: "hold"),
     Endpoint(
       "POST", "/v1/holds/{hold}/void", for: [.pay, .capture], "voids a hold",
-      parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(VoidOperation.self, variable: "hold", request, node)
-    },
+      making: VoidOperation.self, variable: "hold"),
     Endpoint(
       "POST", "/v1/holds/{hold}/adjust", for: [.pay], alsoAdmitting: [.capture],
-      "changes the amount or the timeout of a hold", parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(AdjustHold.self, variable: "hold", request, node)
-    },
+      "changes the amount or the timeout of a hold", making: AdjustHold.self, variable: "hold"),
     Endpoint(
       "GET", "/v1/holds/{hold}", for: [.readBalances, .readEvents], "reports a hold",
       parameters: ["member", ReadConsistency.parameter], hold),
@@ -46,8 +34,8 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
     let member = try request.query.integer("member", in: 0...GroupOperation.memberCountMax - 1)
-    try await node.confirm(request.query)
-    guard let known = try await node.lookup(id, for: request.party)?.known else {
+    let consistency: ReadConsistency = try request.query.consistency()
+    guard let known = try await node.lookup(id, for: request.party, consistency)?.known else {
       throw .operationInDoubt(id)
     }
     guard case .applied(let sequence) = known,
@@ -120,12 +108,17 @@ extension NodeResources {
     guard steps.contains(where: { !$0.isEmpty }) else { return steps.map { _ in [] } }
     let archive = try await withLedger { $0.stepArchive }
     return try await readFiles(for: steps.count > 1 ? .longRead : .shortRequest) { _ in
-      try steps.map { own in
-        let facts = try own.first.map { try archive.facts(of: $0.entry.sequence) } ?? []
-        return own.map { step in
-          (step, facts.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0)
-        }
-      }
+      try steps.map(archive.refunded)
+    }
+  }
+}
+
+extension StepArchive {
+  /// The steps of one operation, with the minor units that were refunded of each. Reads files.
+  func refunded(of steps: [NamedEntry]) throws -> [(NamedEntry, Int128)] {
+    let all: [StepFacts] = try steps.first.map { try facts(of: $0.entry.sequence) } ?? []
+    return steps.map { step in
+      (step, all.first { $0.id.member == step.entry.step?.member }?.usedUnits ?? 0)
     }
   }
 }

@@ -25,6 +25,17 @@ extension NodeResources {
   func withResults(_ logged: [DecidedOperation], for purpose: ReadPurpose)
     async throws(HTTPProblem) -> [DecidedOperation]
   {
+    let read = try await prepareResults(of: logged, for: purpose).read
+    return try await readFiles(for: purpose) { _ in try read() }
+  }
+
+  /// Visits the ledger for ``withResults(_:for:)``. `read` does the rest, and may wait for files.
+  /// With `withArchive`, the same visit takes the facts of all steps.
+  func prepareResults(
+    of logged: [DecidedOperation], for purpose: ReadPurpose, withArchive: Bool = false
+  ) async throws(HTTPProblem) -> (
+    read: @Sendable () throws -> [DecidedOperation], archive: StepArchive?
+  ) {
     let order = logged.indices.sorted { logged[$0].sequence < logged[$1].sequence }
     let moves = try await moves(
       of: logged, applied: order.filter { logged[$0].outcome == .applied }, for: purpose)
@@ -41,10 +52,10 @@ extension NodeResources {
       for (account, places) in positions {
         histories[account] = ledger.history(of: account, at: places)
       }
-      return (histories, ledger.rejections(at: rejected))
+      return (histories, ledger.rejections(at: rejected), withArchive ? ledger.stepArchive : nil)
     }
-    return try await readFiles(for: purpose) { _ in
-      var (histories, rejections) = results
+    @Sendable func read() throws -> [DecidedOperation] {
+      var (histories, rejections, _) = results
       var all = logged
       for place in order.reversed() {
         let sequence = all[place].sequence
@@ -67,6 +78,7 @@ extension NodeResources {
       }
       return all
     }
+    return (read, results.2)
   }
 
   /// The accounts of the steps of each operation. `applied`: the places of those that have any, in

@@ -14,94 +14,49 @@ extension Endpoint {
     Endpoint(
       "POST", "/v1/operations", for: [.pay, .accounts, .capture],
       "makes up to 8,192 operations of any type",
-      parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList),
+      parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList,
+      shortcut: shortList),
     Endpoint(
       "GET", "/v1/operations/{id}", for: [.readEvents], "reports an operation with its entries",
-      parameters: [ReadConsistency.parameter], lookUp),
-    Endpoint("POST", "/v1/accounts", for: [.accounts], "opens an account", parameters: [dryRun]) {
-      request, node async throws(HTTPProblem) in try await operate(OpenAccount.self, request, node)
-    },
+      parameters: [ReadConsistency.parameter], isShortRead: true, lookUp),
+    Endpoint(
+      "POST", "/v1/accounts", for: [.accounts], "opens an account", making: OpenAccount.self),
     Endpoint(
       "PATCH", "/v1/accounts/{account}", for: [.accounts],
-      "changes the limits, the state or the metadata of an account", parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(ChangeAccount.self, variable: "account", request, node)
-    },
-    Endpoint("POST", "/v1/currencies", for: [.accounts], "defines a currency", parameters: [dryRun])
-    { request, node async throws(HTTPProblem) in
-      try await operate(DefineCurrency.self, request, node)
-    },
+      "changes the limits, the state or the metadata of an account", making: ChangeAccount.self,
+      variable: "account"),
+    Endpoint(
+      "POST", "/v1/currencies", for: [.accounts], "defines a currency",
+      making: DefineCurrency.self),
     Endpoint(
       "POST", "/v1/payments/{payment}/refund", for: [.pay],
-      "refunds a payment, a capture or a group", parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(RefundOperation.self, variable: "payment", request, node)
-    },
+      "refunds a payment, a capture or a group", making: RefundOperation.self, variable: "payment"),
     Endpoint(
       "POST", "/v1/groups", for: [.pay, .accounts, .capture],
-      "makes up to 64 operations atomically", parameters: [dryRun]
-    ) { request, node async throws(HTTPProblem) in
-      try await operate(GroupOperation.self, request, node)
-    },
+      "makes up to 64 operations atomically", making: GroupOperation.self),
   ]
 
-  /// Makes one operation. `variable`: the field that the path gives.
-  static func operate(
-    _ type: any OperationContent.Type, variable: String? = nil, _ request: EndpointRequest,
-    _ node: NodeResources
-  ) async throws(HTTPProblem) -> HTTPAnswer {
-    let isDry = try request.query.isDryRun
-    var given = [("type", Array(type.name.utf8), "the route")]
-    if let variable { given.append((variable, Array(request.name.utf8), "the path")) }
-    if let id = try request.idempotencyKey.id() {
-      given.append(("transaction_id", id, "the header Idempotency-Key"))
+  /// The client libraries send a single operation as a batch request with one element.
+  @Sendable private static func shortList(_ request: EndpointRequest, _ node: NodeResources)
+    throws(HTTPProblem) -> ShortRequest?
+  {
+    guard try !request.query.isDryRun,
+      let operation = try list(of: request, rules: node.rules, countMax: 1, node).operations.first
+    else { return nil }
+    let (party, content): (RequestParty, BodyContent) = (request.party, request.content)
+    return node.shortWrite(operation, wantsEntries: try request.query.wantsEntries, for: party) {
+      BatchResponse($0, refused: [], for: party, as: content).whole(with: $1)
     }
-    func read(_ rules: PaymentRules) throws(HTTPProblem) -> ParsedOperation {
-      func parse(_ body: borrowing RawSpan) throws(HTTPProblem) -> ParsedOperation {
-        try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
-          fields throws(OperationError) in
-          for (name, text, place) in given { try fields.add(name, text, from: place) }
-        }
-      }
-      return try request.read { body throws(HTTPProblem) in
-        // The path may say everything.
-        let none = Array("{}".utf8)
-        let isEmpty = body.byteCount == 0 && (variable == "hold" || variable == "payment")
-        return isEmpty ? try parse(none.span.bytes) : try parse(body)
-      }
-    }
-    var derived: DerivedID?
-    if type.kind == PaymentOperation.kind {
-      derived = try await node.idByContent { rules throws(HTTPProblem) in
-        let parsed = try read(rules)
-        return parsed.hasOwnID ? nil : (parsed.operation, [])
-      }
-      if let derived { given.append(("transaction_id", derived.id.bytes, "the contents")) }
-    }
-    let operation = try await node.parsing(read).operation
-    let run = try await node.operate([operation], isDry: isDry, for: request.party)
-    var decided = try await run.results(0..<1)[0].get()
-    if let derived, let rejection = decided.rejection, !isDry || decided.isDuplicate {
-      decided.reason = derived.window.reason(for: rejection, of: rejection.account(in: operation))
-    }
-    var json = JSONWriter(capacity: 1536)
-    json.beginObject()
-    node.text.members(of: decided, for: request.party.with(.readBalances), into: &json)
-    json.endObject()
-    var answer = HTTPAnswer(decided.rejection == nil ? 200 : 409, json.bytes)
-    answer.isIdempotencyHit = decided.isDuplicate
-    return answer
   }
 
   @Sendable private static func operateList(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let (isDry, isLines) = (try request.query.isDryRun, request.content == .jsonLines)
-    let wantsEntries = try request.query.choice("entries", ["true", "false"]) != "false"
+    let (isDry, wantsEntries) = (try request.query.isDryRun, try request.query.wantsEntries)
     let list: OperationList = try await node.parsing {
       OpenChecks($0.refused.map(\.problem))
     } _: { rules throws(HTTPProblem) in
-      try self.list(of: request, rules: rules, node)
+      try self.list(of: request, rules: rules, countMax: node.identity.requestPaymentsMax, node)
     }
     guard list.operations.count + list.refused.count > 0 else { throw .noPayments }
     if list.refused.contains(where: { $0.problem.status == 403 }),
@@ -111,12 +66,10 @@ extension Endpoint {
     }
     let run = try await node.operate(
       list.operations, isDry: isDry, wantsEntries: wantsEntries, for: request.party)
-    var answer = await BatchResponse(
-      run, refused: list.refused, for: request.party, isLines: isLines
-    )
-    .beginning()
-    answer.contentType = request.content.mediaType
-    return answer
+    return try await node.offLoop(if: run.isLong) { () async throws(HTTPProblem) in
+      await BatchResponse(run, refused: list.refused, for: request.party, as: request.content)
+        .beginning()
+    }
   }
 
   private typealias OperationList = (
@@ -124,12 +77,12 @@ extension Endpoint {
   )
 
   private static func list(
-    of request: EndpointRequest, rules known: PaymentRules, _ node: NodeResources
+    of request: EndpointRequest, rules known: PaymentRules, countMax: Int, _ node: NodeResources
   ) throws(HTTPProblem) -> OperationList {
     try request.read { body throws(HTTPProblem) in
       var (rules, list) = (known, OperationList([], []))
       let ranges = try JSONList.elements(
-        body, isLines: request.content == .jsonLines, countMax: node.identity.requestPaymentsMax)
+        body, isLines: request.content == .jsonLines, countMax: countMax)
       list.operations.reserveCapacity(ranges.count)
       for (place, range) in ranges.enumerated() {
         let element = body.extracting(range)
@@ -152,21 +105,6 @@ extension Endpoint {
       return list
     }
   }
-
-  @Sendable private static func lookUp(
-    _ request: EndpointRequest, _ node: NodeResources
-  ) async throws(HTTPProblem) -> HTTPAnswer {
-    let id = try TransactionID(given: request.name)
-    let consistency = try request.query.consistency(default: .linearizable)
-    try await node.confirm(consistency)
-    guard let found = try await node.lookup(id, for: request.party),
-      found.known != .unknown || !found.isPending
-    else { throw .operationInDoubt(id) }
-    guard let known = KnownOutcome(found.known) else {
-      throw .transactionUnknown(id.text, consistency)
-    }
-    return try await node.answer(about: known, id, to: request.party, consistency)
-  }
 }
 
 extension QueryText {
@@ -174,15 +112,20 @@ extension QueryText {
   var isDryRun: Bool {
     get throws(HTTPProblem) { try choice(Endpoint.dryRun, ["false", "true"]) == "true" }
   }
+
+  /// The parameter `entries`.
+  fileprivate var wantsEntries: Bool {
+    get throws(HTTPProblem) { try choice("entries", ["true", "false"]) != "false" }
+  }
 }
 
 /// An operation, and whether its request has given the id.
-private typealias ParsedOperation = (operation: ClientOperation, hasOwnID: Bool)
+typealias ParsedOperation = (operation: ClientOperation, hasOwnID: Bool)
 
 extension RequestParty {
   /// Parses an operation of this party, and checks its rights. `complete` adds the fields that are
   /// outside the body.
-  fileprivate func operation(
+  func operation(
     _ body: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID,
     complete: (inout OperationFields) throws(OperationError) -> Void
   ) throws(HTTPProblem) -> ParsedOperation {
@@ -218,37 +161,6 @@ extension RequestParty {
         mayCapture: !reference.mayBePayment, isAdjustment: operation.content is AdjustHold)
     }
     return operation
-  }
-}
-
-extension NodeResources {
-  /// The answer to a look-up of an operation that the ledger has decided.
-  func answer(
-    about known: KnownOutcome, _ id: TransactionID, to party: RequestParty,
-    _ consistency: ReadConsistency
-  ) async throws(HTTPProblem) -> HTTPAnswer {
-    let hidden = try await require(party, mayRead: known.sequence, id, consistency)
-    let found: [DecidedOperation] = try await decided([known])
-    // The response is correct without the account at fault.
-    let all = (try? await accounts.withAttempts(found, for: .shortRequest)) ?? found
-    let write = try await lookedUp(all, hiding: [hidden], for: party)
-    var json = JSONWriter(capacity: 1536)
-    write(0, &json)
-    return HTTPAnswer(200, json.bytes)
-  }
-
-  /// Reads what else a look-up says of operations. Returns what writes the one at a place.
-  func lookedUp(_ all: [DecidedOperation], hiding hidden: [HiddenParts], for party: RequestParty)
-    async throws(HTTPProblem) -> @Sendable (Int, inout JSONWriter) -> Void
-  {
-    let refunded = try await refunded(of: zip(all, hidden).map { $0.refundableSteps(hiding: $1) })
-    let (text, reader) = (text, party.with(.readBalances))
-    return { place, json in
-      json.beginObject()
-      text.members(of: all[place], for: reader, hiding: hidden[place], into: &json)
-      json.members(refunded: refunded[place])
-      json.endObject()
-    }
   }
 }
 

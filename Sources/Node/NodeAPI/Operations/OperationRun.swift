@@ -33,6 +33,13 @@ final class OperationRun: Sendable {
   /// Whether it is a dry run. Its results must be read in order, each once.
   var isDry: Bool { dry != nil }
 
+  /// Whether its response may be too long to be written on a connection's event loop. A refund of
+  /// a few bytes can return a whole group.
+  var isLong: Bool {
+    operations.count > ShortRequest.stepCountMax
+      || operations.reduce(0) { $0 + $1.content.stepCountMax } > ShortRequest.stepCountMax
+  }
+
   /// The results of some operations, as their client may see them.
   func results(_ part: Range<Int>) async -> [Outcome] {
     let requests = operations[part]
@@ -57,8 +64,19 @@ final class OperationRun: Sendable {
 
   /// Only repetitions are read from the log and its results, and what a very long list has made.
   private func decided(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
+    var (outcomes, unread) = decidedInMemory(part)
+    for (waiting, decided) in zip(unread, try await node.decided(unread.map(\.known))) {
+      outcomes[waiting.place] = .success(decided)
+    }
+    return outcomes
+  }
+
+  /// The results as far as the submission has them, and those that must be read from files.
+  fileprivate func decidedInMemory(_ part: Range<Int>) -> (
+    outcomes: [Outcome], unread: [(place: Int, known: KnownOutcome)]
+  ) {
     var unread: [(place: Int, known: KnownOutcome)] = []
-    var outcomes: [Outcome] = part.map { place in
+    let outcomes: [Outcome] = part.map { place in
       outcome(at: place).map { known in
         var decided = DecidedOperation(operations[place], known)
         if let decision = decision(of: known) {
@@ -70,10 +88,7 @@ final class OperationRun: Sendable {
         return decided
       }
     }
-    for (waiting, decided) in zip(unread, try await node.decided(unread.map(\.known))) {
-      outcomes[waiting.place] = .success(decided)
-    }
-    return outcomes
+    return (outcomes, unread)
   }
 
   private func decision(of known: KnownOutcome) -> Decision? {
@@ -126,6 +141,34 @@ extension NodeResources {
     let answer = try await submit(
       submissions(of: operations), wantingCount: wantsEntries ? Self.wantingCountMax : 0)
     return OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, for: party, self)
+  }
+
+  /// Prepares one operation to be applied without a task; nil if it needs one. Only a newly applied
+  /// operation gets its response at once. Every other result continues like that of a task.
+  func shortWrite(
+    _ operation: ClientOperation, wantsEntries: Bool, for party: RequestParty,
+    respond: @escaping @Sendable (OperationRun, [OperationRun.Outcome]) -> HTTPAnswer
+  ) -> ShortRequest? {
+    guard operation.content.closing == nil,
+      operation.content.stepCountMax <= ShortRequest.stepCountMax
+    else { return nil }
+    let (record, operations): (SubmittedRecords, [ClientOperation]) = (
+      operation.unstamped, [operation]
+    )
+    @Sendable func makeRun(_ answer: SubmissionAnswer) -> OperationRun {
+      OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, for: party, self)
+    }
+    return .write(record, wantsEntries: wantsEntries) { answer in
+      if case .applied = answer.results[0] {
+        let run: OperationRun = makeRun(answer)
+        let (outcomes, unread) = run.decidedInMemory(0..<1)
+        if unread.isEmpty { return .response(respond(run, outcomes)) }
+      }
+      return .continuing { () async throws(HTTPProblem) in
+        let run: OperationRun = makeRun(try await self.checked(answer, of: [record]))
+        return respond(run, await run.results(0..<1))
+      }
+    }
   }
 
   /// Divides a list, so that other clients' payments are applied between its parts.

@@ -2,7 +2,6 @@ import LedgerRecords
 import Bytes
 import Ledger
 package import Replica
-import Synchronization
 
 // A retry gets its first outcome, whatever setting or rule has changed since. So before a node
 // refuses an operation because of one, it looks the id up in the cluster's newest state.
@@ -57,11 +56,7 @@ extension NodeResources {
     var rules = rules
     var parsed = attempt(rules)
     if parsed.open.hasUnknownCurrency {
-      try await confirm(.linearizable)
-      let known = try await withLedger { $0.currencyList }
-      // The ledger never loses a currency.
-      currencies.withLock { if known.all.count > $0.all.count { $0 = known } }
-      rules.definedCurrencies = known
+      rules.definedCurrencies = try await readCurrencies(.linearizable)
       parsed = attempt(rules)
     }
     guard !parsed.open.idsOverLimit.isEmpty else { return try parsed.result.get() }

@@ -9,6 +9,10 @@ import NIOCore
 package final class Endpoint: Sendable {
   typealias Answer =
     @Sendable (EndpointRequest, NodeResources) async throws(HTTPProblem) -> HTTPAnswer
+  /// Parses a short request without any effect. If it throws or returns nil, the request gets a
+  /// task, which parses it again and reports its errors.
+  typealias Shortcut =
+    @Sendable (EndpointRequest, NodeResources) throws(HTTPProblem) -> ShortRequest?
 
   /// GET, POST, PUT or PATCH. GET also covers HEAD (RFC 9110 §9.3.2).
   package let method: String
@@ -29,11 +33,21 @@ package final class Endpoint: Sendable {
   /// The forms of the body, any of them.
   package let contents: [BodyContent]
   let answer: Answer
+  let shortcut: Shortcut?
+  /// Whether it is a read that starts on its connection's event loop. Such an endpoint moves long
+  /// work to other threads itself, and shows nothing newer than what it has read from the ledger.
+  let isShortRead: Bool
+  /// Whether a request waits for a turn in the ``ReadBudget``. The feed takes one for each page
+  /// instead. Probes cost nothing, and a load balancer must not take a busy node for a dead one.
+  let takesTurn: Bool
+  /// Whether a request changes the cluster.
+  package let changesCluster: Bool
 
   init(
     _ method: String, _ path: String, for roles: [AccessRole],
     alsoAdmitting others: [AccessRole] = [], _ summary: String,
-    parameters: [String] = [], contents: [BodyContent] = [.json], _ answer: @escaping Answer
+    parameters: [String] = [], contents: [BodyContent] = [.json], isShortRead: Bool = false,
+    _ answer: @escaping Answer, shortcut: Shortcut? = nil
   ) {
     self.method = method
     self.path = path
@@ -41,33 +55,29 @@ package final class Endpoint: Sendable {
     self.summary = summary
     self.parameters = parameters
     self.contents = contents
-    self.answer = answer
+    (self.answer, self.shortcut, self.isShortRead) = (answer, shortcut, isShortRead)
     hasBody = method != "GET"
+    takesTurn =
+      method == "GET" && !["/v1/events", "/ping", "/livez", "/readyz", "/health"].contains(path)
+    changesCluster =
+      method != "GET"
+      && !Set(roles + others).isDisjoint(with: [.operate, .member, .policy, .access])
   }
 
   /// Whether its requests may have many payments: larger ones are allowed, and fewer of them at a
   /// time.
   package var takesMany: Bool { contents.contains(.jsonLines) }
 
-  /// Whether its answers take so little time that they are made on the event loop of their
-  /// connection.
-  var isShort: Bool { roles == [.pay] && !takesMany }
-
-  /// Whether a request waits for a turn in the ``ReadBudget``. The feed takes one for each page
-  /// instead. Probes cost nothing, and a load balancer must not take a busy node for a dead one.
-  var takesTurn: Bool {
-    !hasBody && !["/v1/events", "/ping", "/livez", "/readyz", "/health"].contains(path)
+  /// Parses a request's query. A read without parameters ignores it, but a write must not.
+  func query(_ text: Substring) throws(HTTPProblem) -> QueryText {
+    text.isEmpty || parameters.isEmpty && !hasBody
+      ? QueryText() : try QueryText(text, known: parameters)
   }
 
   /// The roles for the documentation.
   var rolesText: String {
     roles == AccessRole.allCases
       ? "any" : roles.isEmpty ? "–" : sufficientRoles.map { "`\($0.name)`" }.joined(separator: " ")
-  }
-
-  /// Whether a request changes the cluster.
-  package var changesCluster: Bool {
-    hasBody && !Set(roles).isDisjoint(with: [.operate, .member, .policy, .access])
   }
 
   /// Methods for the field `Allow`.

@@ -25,14 +25,14 @@ package enum EndpointTable {
     ].flatMap(\.self)
 
   /// Endpoints without a variable in their path, by path.
-  private static let fixed: [Substring: [Endpoint]] = Dictionary(
-    grouping: all.filter { !$0.path.contains("{") }, by: { $0.path[...] })
+  private static let fixed: [String: [Endpoint]] = Dictionary(
+    grouping: all.filter { !$0.path.contains("{") }, by: \.path)
 
   /// Endpoints with a variable in their path, with the text before and after it.
-  private static let named: [(prefix: Substring, suffix: Substring, endpoints: [Endpoint])] =
+  private static let named: [(prefix: [UInt8], suffix: [UInt8], endpoints: [Endpoint])] =
     paths.filter { $0.contains("{") }.map { path in
       let parts = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
-      return (parts[0], parts[2], all.filter { $0.path == path })
+      return (Array(parts[0].utf8), Array(parts[2].utf8), all.filter { $0.path == path })
     }
 
   /// Every path once, in the order of ``all``.
@@ -47,29 +47,30 @@ package enum EndpointTable {
     let bytes = target.utf8
     guard bytes.count <= targetByteCountMax else { throw .targetTooLong }
     let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
-    let path = target[..<mark]
+    let path: String = mark == bytes.endIndex ? target : String(target[..<mark])
     let query = mark == bytes.endIndex ? "" : target[bytes.index(after: mark)...]
     var name = ""
     var endpoints = fixed[path] ?? []
     if endpoints.isEmpty, let found = try find(path) { (endpoints, name) = found }
-    guard !endpoints.isEmpty else { throw .unknownPath(String(path)) }
+    guard !endpoints.isEmpty else { throw .unknownPath(path) }
     let wanted = method == "HEAD" ? "GET" : method
     guard let endpoint = endpoints.first(where: { $0.method == wanted }) else {
       let allow = endpoints.flatMap(\.methods).joined(separator: ", ")
-      throw .wrongMethod(allow: allow, path: String(path))
+      throw .wrongMethod(allow: allow, path: path)
     }
     return EndpointTarget(endpoint: endpoint, name: name, query: query)
   }
 
   /// The endpoints whose path has a variable and matches `path`, with the variable's decoded value.
   private static func find(
-    _ path: Substring
+    _ path: String
   ) throws(HTTPProblem) -> (endpoints: [Endpoint], name: String)? {
+    let bytes: [UInt8] = Array(path.utf8)
     for (prefix, suffix, endpoints) in named
-    where path.hasPrefix(prefix) && path.hasSuffix(suffix)
-      && path.utf8.count > prefix.utf8.count + suffix.utf8.count
+    where bytes.count > prefix.count + suffix.count && bytes.starts(with: prefix)
+      && bytes.suffix(suffix.count).elementsEqual(suffix)
     {
-      let escaped = path.dropFirst(prefix.count).dropLast(suffix.count)
+      let escaped = bytes[prefix.count..<bytes.count - suffix.count]
       guard let name = QueryText.decoded(escaped, plusIsSpace: false) else {
         throw HTTPProblem(
           400, "path_malformed", "A % in the path must be followed by two hexadecimal digits")

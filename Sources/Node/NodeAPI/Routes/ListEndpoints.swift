@@ -107,12 +107,14 @@ extension NodeResources {
   /// A party that may know only some accounts waits for the outcome of a pending payment, because
   /// only the log shows whose it is.
   func lookup(
-    _ id: TransactionID, for party: RequestParty
+    _ id: TransactionID, for party: RequestParty, _ wanted: ReadConsistency = .local
   ) async throws(HTTPProblem) -> (known: TransactionLookup, isPending: Bool)? {
     let deadline = ContinuousClock.now + .nanoseconds(Authenticator.leaderlessNanosecondsMax)
+    var consistency: ReadConsistency = wanted
     while true {
+      defer { consistency = .local }
       let found: (known: TransactionLookup, isPending: Bool)?
-      do throws(ReadProblem) { found = try await ledger.lookup(id) } catch {
+      do throws(ReadProblem) { found = try await ledger.lookup(id, consistency) } catch {
         throw HTTPProblem(error)
       }
       guard party.isLimited, found?.known == .unknown, found?.isPending == true else {
@@ -132,9 +134,22 @@ extension NodeResources {
     _ consistency: ReadConsistency
   ) async throws(HTTPProblem) -> HiddenParts {
     guard party.isLimited else { return HiddenParts() }
-    let unknown = HTTPProblem.transactionUnknown(id.text, consistency)
-    guard var found = try? await readFiles(for: .shortRequest, { try $0.operation(at: sequence) })
-    else { throw unknown }
+    return try await operation(at: sequence, id, for: party, consistency).hidden
+  }
+
+  /// The same, and also returns the operation as the log has it.
+  func operation(
+    at sequence: EventSequence, _ id: TransactionID, for party: RequestParty,
+    _ consistency: ReadConsistency
+  ) async throws(HTTPProblem) -> (logged: DecidedOperation, hidden: HiddenParts) {
+    var unknown: HTTPProblem { .transactionUnknown(id.text, consistency) }
+    let logged: DecidedOperation
+    do { logged = try await readFiles(for: .shortRequest) { try $0.operation(at: sequence) } } catch
+    {
+      throw party.isLimited ? unknown : error
+    }
+    guard party.isLimited else { return (logged, HiddenParts()) }
+    var found: DecidedOperation = logged
     let isKnown = party.covers(found)
     if !found.operation.content.references.isEmpty || found.operation.isGroup {
       do throws(ReadProblem) {
@@ -146,7 +161,7 @@ extension NodeResources {
       }
     }
     guard party.covers(found) else { throw unknown }
-    return HiddenParts(of: found, from: party.viewer)
+    return (logged, HiddenParts(of: found, from: party.viewer))
   }
 
   /// For a linearizable read, waits until this node's state is up to date.

@@ -15,16 +15,24 @@ extension NodeResources {
   func page(
     entryCount: Int = 0, _ read: () async throws(HTTPProblem) -> PageText
   ) async throws(HTTPProblem) -> HTTPAnswer {
+    try await writtenPage(entryCount: entryCount) { () async throws(HTTPProblem) in
+      try await written(read())
+    }
+  }
+
+  /// Writes a page's text below the priority of payments.
+  func written(_ write: @escaping PageText) async throws(HTTPProblem) -> [UInt8] {
+    do { return try await ledger.belowPayments(write) } catch { throw HTTPProblem(error) }
+  }
+
+  /// Responds with a page whose text `read` has already written.
+  func writtenPage(
+    entryCount: Int = 0, _ read: () async throws(HTTPProblem) -> [UInt8]
+  ) async throws(HTTPProblem) -> HTTPAnswer {
     let byteCount: Int = max(entryCount * Self.entryByteCount, ReadBudget.pageByteCount)
     let lane: ReadBudget.Lane = byteCount > ReadBudget.pageByteCount ? .long : .page
     return try await budget.run(in: lane, byteCount: byteCount) { () async throws(HTTPProblem) in
-      let write: PageText = try await read()
-      var answer: HTTPAnswer
-      do throws(ReadProblem) {
-        answer = HTTPAnswer(200, try await ledger.belowPayments(write))
-      } catch {
-        throw HTTPProblem(error)
-      }
+      var answer: HTTPAnswer = HTTPAnswer(200, try await read())
       if answer.body.count > Self.bufferedByteCountMax {
         answer.unsent = budget.hold(answer.body.count, in: lane)
       }
@@ -32,7 +40,8 @@ extension NodeResources {
     }
   }
 
-  /// The same with a snapshot of the index. No turn is taken while the index catches up.
+  /// Responds with a page from a snapshot of the index. No turn is taken while the index catches
+  /// up.
   func indexedPage(
     _ read: (StoreSnapshot) async throws(HTTPProblem) -> PageText
   ) async throws(HTTPProblem) -> HTTPAnswer {

@@ -81,7 +81,7 @@ extension NodeResources {
     let request = EndpointRequest(
       name: target.name, party: party, body: body, content: content, idempotencyKey: key,
       headers: headers, admitAgain: admitAgain)
-    guard target.endpoint.isShort else {
+    guard target.endpoint.isShort(body) else {
       return await withTaskExecutorPreference(globalConcurrentExecutor) {
         await answer(request, at: target)
       }
@@ -94,11 +94,7 @@ extension NodeResources {
     let endpoint = target.endpoint
     do throws(HTTPProblem) {
       if let wanted = request.headers.ledger { try await ledgerIdentity.require(wanted) }
-      // Reads without parameters ignore them; a request to change something must be understood.
-      let isIgnored = endpoint.parameters.isEmpty && !endpoint.hasBody
-      if !isIgnored, !target.query.isEmpty {
-        request.query = try QueryText(target.query, known: endpoint.parameters)
-      }
+      request.query = try endpoint.query(target.query)
       guard endpoint.takesTurn else {
         return try await answerWithPresentRights(request, at: endpoint)
       }
@@ -116,6 +112,12 @@ package protocol PaymentResource: Sendable {
   /// Submits payments that a client sent together, and returns when each is applied, rejected,
   /// refused or in doubt.
   func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer
+
+  /// Submits a single operation without a task. `completion` runs on the node loop, and must not
+  /// block.
+  func submit(
+    one record: SubmittedRecords, wantsEntries: Bool,
+    completion: @escaping @Sendable (SubmissionAnswer) -> Void)
 
   /// Waits until the latest time that a stamp allows has certainly passed (commit wait; Corbett et
   /// al., "Spanner", OSDI 2012, §4.1.2). Later events then have certainly later times.
@@ -147,10 +149,19 @@ package protocol LedgerResource: Sendable {
   /// Throws if no leader confirms this in time.
   func confirmReads() async throws(ReadProblem)
 
+  /// Confirms a read and calls `visit`, in one hand-over to the node loop. The function that
+  /// `visit` returns is called when the permissions as of that moment are published. None of the
+  /// three functions may block.
+  func visitLedger(
+    _ consistency: ReadConsistency,
+    _ visit: @escaping @Sendable (inout LedgerState) -> @Sendable () -> Void,
+    refused: @escaping @Sendable (ReadProblem) -> Void)
+
   /// Looks up an id in the ledger and among the payments that wait on this node, both at the same
-  /// instant. Nil if the node cannot look it up. Throws if too many look-ups wait for files.
+  /// instant. Nil if the node cannot look it up. Throws if too many look-ups wait for files, or if
+  /// a linearizable one is not confirmed.
   func lookup(
-    _ id: TransactionID
+    _ id: TransactionID, _ consistency: ReadConsistency
   ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)?
 
   /// The payment with this sequence; nil if the log cannot be read, or if the event is not a

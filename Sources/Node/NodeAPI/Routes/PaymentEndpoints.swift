@@ -10,20 +10,34 @@ extension Endpoint {
     ["/payment", "/pay"].map { path in
       Endpoint(
         "POST", path, for: [.pay], "makes a payment", parameters: ["time"],
-        pay)
+        pay, shortcut: shortPayment)
     } + [
       Endpoint(
         "POST", "/v1/payments", for: [.pay],
         "makes one payment and responds with its entries, or makes up to 8,192 payments",
-        parameters: [dryRun], contents: BodyContent.payments, payAny)
+        parameters: [dryRun], contents: BodyContent.payments, payAny, shortcut: shortAny)
     ]
+
+  /// The request of a single payment; nil for a batch request.
+  private static func single(_ request: EndpointRequest, _ node: NodeResources)
+    throws(HTTPProblem) -> SingleOperationRequest?
+  {
+    guard request.content == .json, try request.read({ JSONList.beginsWithObject($0) }) else {
+      return nil
+    }
+    return try SingleOperationRequest(PaymentOperation.self, request, node)
+  }
+
+  @Sendable private static func shortAny(_ request: EndpointRequest, _ node: NodeResources)
+    throws(HTTPProblem) -> ShortRequest?
+  {
+    try single(request, node)?.short()
+  }
 
   @Sendable private static func payAny(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    if request.content == .json, try request.read({ JSONList.beginsWithObject($0) }) {
-      return try await operate(PaymentOperation.self, request, node)
-    }
+    if let one = try single(request, node) { return try await one.run() }
     guard try !request.query.isDryRun else {
       throw .parameter(dryRun, "Send the dry run of a list to POST /v1/operations")
     }
@@ -93,16 +107,46 @@ extension Endpoint {
     return answer
   }
 
+  /// The fields of a payment on the predecessor's routes, and the names of those that are ignored.
+  private static func fields(of request: EndpointRequest) throws(HTTPProblem) -> (
+    fields: PaymentRequest, ignored: [String]
+  ) {
+    var (fields, ignored) = try request.read { body throws(HTTPProblem) in
+      try PaymentBody.request(body)
+    }
+    if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
+    return (fields, ignored)
+  }
+
+  @Sendable private static func shortPayment(_ request: EndpointRequest, _ node: NodeResources)
+    throws(HTTPProblem) -> ShortRequest?
+  {
+    let (fields, ignored) = try self.fields(of: request)
+    guard request.query.pairs.isEmpty, fields.transactionID != nil || !node.derivesIDs else {
+      return nil
+    }
+    let draft = try request.party.draft(fields, rules: node.rules, makeID: node.makeTransactionID)
+    let submission: SubmittedRecords = draft.unstamped
+    return .write(submission, wantsEntries: false) { answer in
+      guard case .applied(let sequence, let index, let stamp) = answer.results[0] else {
+        return .continuing { () async throws(HTTPProblem) in
+          let result = try await node.checked(answer, of: [submission]).results[0]
+          return try await respond(to: draft, with: result, ignored: ignored, node)
+        }
+      }
+      let record = PaymentRecord(draft, stamp: stamp, sequence: sequence, index: index)
+      return .response(
+        HTTPAnswer(200, node.text.settled(record, duplicate: false, ignored: ignored)))
+    }
+  }
+
   @Sendable private static func pay(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let waits = try request.query.value("time", mustBe: "certain, or absent") {
       $0 == "certain" ? true : nil
     }
-    var (fields, ignored) = try request.read { body throws(HTTPProblem) in
-      try PaymentBody.request(body)
-    }
-    if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
+    var (fields, ignored) = try self.fields(of: request)
     func parse(_ rules: PaymentRules) throws(HTTPProblem) -> PaymentDraft {
       try request.party.draft(fields, rules: rules, makeID: node.makeTransactionID)
     }
@@ -117,9 +161,18 @@ extension Endpoint {
       fields.transactionID = derived?.id.bytes
     }
     let draft = try await node.parsing(parse)
+    let result = try await node.submit([draft.unstamped]).results[0]
+    return try await respond(
+      to: draft, with: result, ignored: ignored, derived: derived, waits: waits != nil, node)
+  }
+
+  /// `waits`: the response waits until the payment's time has certainly passed.
+  private static func respond(
+    to draft: PaymentDraft, with result: SubmissionResult, ignored: [String],
+    derived: DerivedID? = nil, waits: Bool = false, _ node: NodeResources
+  ) async throws(HTTPProblem) -> HTTPAnswer {
     let record: PaymentRecord
     var isDuplicate = false
-    let result = try await node.submit([draft.unstamped]).results[0]
     switch result {
     case .applied(let sequence, let index, let stamp):
       record = PaymentRecord(draft, stamp: stamp, sequence: sequence, index: index)
@@ -144,7 +197,7 @@ extension Endpoint {
     case .rejected, .refused:
       throw (node.problem(result, draft.id, [:]) ?? .outcomeUnknown(draft.id)).ignoring(ignored)
     }
-    let isCertain = waits == nil ? nil : await node.payments.awaitPassed(record.stamp)
+    let isCertain = waits ? await node.payments.awaitPassed(record.stamp) : nil
     var answer = HTTPAnswer(
       200,
       node.text.settled(
@@ -161,7 +214,14 @@ extension NodeResources {
   func submit(
     _ submissions: [SubmittedRecords], wantingCount: Int = 0
   ) async throws(HTTPProblem) -> SubmissionAnswer {
-    var answer = await payments.submit(submissions, wantingCount: wantingCount)
+    try await checked(payments.submit(submissions, wantingCount: wantingCount), of: submissions)
+  }
+
+  /// Gives refused retries their first outcomes, and throws like ``submit(_:wantingCount:)``.
+  func checked(_ given: SubmissionAnswer, of submissions: [SubmittedRecords])
+    async throws(HTTPProblem) -> SubmissionAnswer
+  {
+    var answer = given
     answer.results = await withFirstOutcomes(answer.results, of: submissions)
     if case .refused(.unavailable(let obstacle))? = answer.results.first,
       answer.results.allSatisfy({ $0.isUnavailable })

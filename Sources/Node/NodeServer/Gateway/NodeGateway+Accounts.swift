@@ -12,6 +12,10 @@ extension NodeGateway: AccountResource {
   /// Time that a read waits for a file of results that is being restored.
   private static let restorePatience = Duration.seconds(2)
 
+  /// Each reading thread keeps its decoder, whose buffers cost more to allocate than to fill.
+  /// `nonisolated(unsafe)`: a thread gets only its own value.
+  nonisolated(unsafe) private static let decoders = ThreadSpecificVariable<BlockDecoder>()
+
   func withLedger<Value: Sendable>(
     isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
   ) async throws(ReadProblem) -> Value {
@@ -37,7 +41,8 @@ extension NodeGateway: AccountResource {
     for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(ReadProblem) -> Value {
     let work: @Sendable () throws -> Value = { [environment] in
-      lazy var decoder: BlockDecoder = BlockDecoder()
+      let decoder: BlockDecoder = Self.decoders.currentValue ?? BlockDecoder()
+      if Self.decoders.currentValue == nil { Self.decoders.currentValue = decoder }
       var reader = OperationReader { try environment.reader.part(containing: $0, with: decoder) }
       return try body(&reader)
     }

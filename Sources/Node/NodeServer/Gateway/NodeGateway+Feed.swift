@@ -8,9 +8,9 @@ import SegmentLog
 
 extension NodeGateway: FeedResource {
   func publishedEnd() -> AppliedEnd {
-    let snapshot = environment.currentSnapshot()
-    return AppliedEnd(
-      index: snapshot.applied.index, sequence: EventSequence(snapshot.counts.events))
+    environment.published {
+      AppliedEnd(index: $0.applied.index, sequence: EventSequence($0.counts.events))
+    }
   }
 
   func appliedEnd() async throws(ReadProblem) -> AppliedEnd {

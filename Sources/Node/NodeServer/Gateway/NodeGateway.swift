@@ -68,6 +68,14 @@ final class NodeGateway: PaymentResource, LedgerResource {
     return answer
   }
 
+  func submit(
+    one record: SubmittedRecords, wantsEntries: Bool,
+    completion: @escaping @Sendable (SubmissionAnswer) -> Void
+  ) {
+    precondition(record.count == 1)
+    core.submit(record, wantsEntries: wantsEntries, completion: completion)
+  }
+
   func awaitPassed(_ stamp: Stamp) async -> Bool {
     let deadline = ContinuousClock.now + .milliseconds(answerMilliseconds)
     while true {
@@ -114,11 +122,26 @@ final class NodeGateway: PaymentResource, LedgerResource {
   }
 
   func confirmReads() async throws(ReadProblem) {
-    switch await core.awaitLinearizable() {
-    case .granted: return
-    case .refused(.unavailable(.overloaded)): throw .busy(retryAfterSeconds: 1)
-    case .refused(.unavailable(.stopping)): throw .stopping
-    case .refused: throw .unconfirmed(retryAfterSeconds: retryAfterSeconds)
+    if let problem = problem(await core.awaitLinearizable()) { throw problem }
+  }
+
+  private func problem(_ result: ReadResult) -> ReadProblem? {
+    switch result {
+    case .granted: nil
+    case .refused(.unavailable(.overloaded)): .busy(retryAfterSeconds: 1)
+    case .refused(.unavailable(.stopping)): .stopping
+    case .refused: .unconfirmed(retryAfterSeconds: retryAfterSeconds)
+    }
+  }
+
+  func visitLedger(
+    _ consistency: ReadConsistency,
+    _ visit: @escaping @Sendable (inout LedgerState) -> @Sendable () -> Void,
+    refused: @escaping @Sendable (ReadProblem) -> Void
+  ) {
+    core.confirm(consistency) { [self] result in
+      if let problem = problem(result) { return refused(problem) }
+      core.read(visit).whenSuccess { $0() }
     }
   }
 
@@ -148,9 +171,11 @@ final class NodeGateway: PaymentResource, LedgerResource {
   }
 
   func lookup(
-    _ id: TransactionID
+    _ id: TransactionID, _ consistency: ReadConsistency
   ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)? {
-    do { return try await core.lookup(id) } catch let problem as ReadProblem {
+    do { return try await core.lookup(id, consistency, problem: problem) } catch let problem
+      as ReadProblem
+    {
       throw problem
     } catch {
       return nil
@@ -282,12 +307,12 @@ extension NodeGateway: StatusResource {
 
   func status() -> NodeStatus { status(of: environment.currentSnapshot()) }
 
-  func publishedPolicy() -> ClusterPolicy { environment.currentSnapshot().policy }
+  func publishedPolicy() -> ClusterPolicy { environment.published { $0.policy } }
 
   func access() -> AccessState {
-    let snapshot = environment.currentSnapshot()
-    return AccessState(
-      table: snapshot.access, leaderlessNanoseconds: snapshot.leaderlessNanoseconds)
+    environment.published {
+      AccessState(table: $0.access, leaderlessNanoseconds: $0.leaderlessNanoseconds)
+    }
   }
 
   func freshStatus() async -> NodeStatus {

@@ -1,5 +1,4 @@
 import NIOCore
-import NIOHTTP1
 
 /// Finds out whether a client that has ended its side of the connection still waits for its
 /// response.
@@ -26,7 +25,7 @@ final class ClientProbe: ChannelOutboundHandler {
   static func begin(on channel: any Channel) {
     let pipeline: ChannelPipeline.SynchronousOperations = channel.pipeline.syncOperations
     guard (try? pipeline.handler(type: ClientProbe.self)) == nil,
-      let encoder = try? pipeline.handler(type: HTTPResponseEncoder.self)
+      let encoder = try? pipeline.handler(type: ResponseWriter.self)
     else { return }
     try? pipeline.addHandler(ClientProbe(), position: .before(encoder))
   }

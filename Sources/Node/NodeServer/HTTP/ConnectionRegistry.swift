@@ -91,11 +91,9 @@ struct ReaderStalled {}
 ///
 /// It adds TLS, keeps the connection's entry in the registry up to date, and closes the connection
 /// if its client is idle for long or stops reading an answer.
-final class ConnectionHandler: ChannelDuplexHandler {
+final class ConnectionHandler: ChannelInboundHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias InboundOut = HTTPServerRequestPart
-  typealias OutboundIn = HTTPServerResponsePart
-  typealias OutboundOut = HTTPServerResponsePart
 
   private let registry: ConnectionRegistry
   private let tls: HTTPTLS?
@@ -172,8 +170,9 @@ final class ConnectionHandler: ChannelDuplexHandler {
     (entry, stallTimer, idleTimer) = (nil, nil, nil)
   }
 
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    switch unwrapInboundIn(data) {
+  /// Called by ``RequestHandler`` with each part that arrives.
+  func received(_ part: HTTPServerRequestPart, _ context: ChannelHandlerContext) {
+    switch part {
     case .head:
       requestCount += 1
       if let clients = tls?.clients, !isClientNoted {
@@ -187,21 +186,16 @@ final class ConnectionHandler: ChannelDuplexHandler {
       unansweredCount += 1
       if unansweredCount > 0 { entry?.idleSince.store(0, ordering: .relaxed) }
     }
-    context.fireChannelRead(data)
   }
 
-  func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-    if case .head(let head) = unwrapOutboundIn(data) {
-      isStreaming = head.headers.first?.value == RequestHeaders.eventsType
-    }
-    if case .end = unwrapOutboundIn(data) {
-      requestCount -= 1
-      unansweredCount -= 1
-      if unansweredCount <= 0 {
-        entry?.idleSince.store(ConnectionRegistry.now(), ordering: .relaxed)
-      }
-    }
-    context.write(data, promise: promise)
+  func responseBegan(_ answer: HTTPAnswer) {
+    isStreaming = answer.contentType == RequestHeaders.eventsType
+  }
+
+  func responseEnded() {
+    requestCount -= 1
+    unansweredCount -= 1
+    if unansweredCount <= 0 { entry?.idleSince.store(ConnectionRegistry.now(), ordering: .relaxed) }
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {

@@ -1,7 +1,6 @@
 import NIOSSL
 import Logging
 import NIOCore
-import NIOHTTP1
 import NodeAPI
 
 /// Decides who may send a request, and lets the node answer it.
@@ -51,22 +50,71 @@ final class HTTPResponder: Sendable {
       facts.target = .failure(refusal)
     }
     guard let authenticator, case .success(let target) = facts.target else {
-      var party: RequestParty = access.isLocal ? .local : .anyone
-      party.mayAdminister = access.servesAdministration
-      return party
+      return onThisListener(nil)
     }
     do throws(HTTPProblem) {
-      var party = try await authenticator.party(
+      let party = try await authenticator.party(
         for: target.endpoint,
         Authenticator.Credentials(
           certificate: client, authorization: facts.authorization,
           address: channel.remoteAddress?.ipAddress),
         node.status.access(), catchUp: node.confirmAccess)
-      party.mayAdminister = access.servesAdministration
-      return party
+      return onThisListener(party)
     } catch {
       facts.target = .failure(error)
       return .anyone
+    }
+  }
+
+  /// Gives a party the limits of this listener. Nil stands for a client without authentication.
+  private func onThisListener(_ given: RequestParty?) -> RequestParty {
+    var party: RequestParty = given ?? (access.isLocal ? .local : .anyone)
+    party.mayAdminister = access.servesAdministration
+    return party
+  }
+
+  /// The result of ``admit(_:on:)``, if it admits the client without waiting for anything.
+  private func knownParty(_ given: RequestFacts, on channel: any Channel) -> RequestParty? {
+    var (facts, client): (RequestFacts, CertificateVerdict?) = (given, nil)
+    if let certificates {
+      guard let known = certificates.knownClient(of: channel) else { return nil }
+      client = known
+    }
+    facts.check(access, client, isKeyChecked: authenticator != nil)
+    guard facts.page == nil, case .success(let target) = facts.target else { return nil }
+    guard let authenticator else { return onThisListener(nil) }
+    let credentials = Authenticator.Credentials(
+      certificate: client, authorization: facts.authorization)
+    return authenticator.knownParty(for: target.endpoint, credentials, node.status.access())
+      .map(onThisListener)
+  }
+
+  /// Starts a short request without a task, or returns false. `completion` is called once, on the
+  /// channel's event loop.
+  func beginShort(
+    _ facts: RequestFacts, body: ByteBuffer, on channel: any Channel,
+    completion: @escaping @Sendable (ShortResult) -> Void
+  ) -> Bool {
+    guard case .success(let target) = facts.target, target.endpoint.hasShortcut,
+      case .success(let content) = target.endpoint.hasBody
+        ? facts.content(limit: byteCountMax(of: target.endpoint)) : .success(.json),
+      let party = knownParty(facts, on: channel)
+    else { return false }
+    // A read must show nothing newer than its client's permissions, so it starts again if they
+    // have changed meanwhile.
+    var restart: (@Sendable () -> ShortResult?)?
+    if !target.endpoint.hasBody, party.principal != nil {
+      restart = {
+        guard self.knownParty(facts, on: channel) != party else { return nil }
+        return .task { await self.answer(facts, from: nil, body: body, on: channel) }
+      }
+    }
+    let loop: any EventLoop = channel.eventLoop
+    return node.beginShort(
+      target, from: party, body: body, content: content, key: facts.idempotencyKey,
+      headers: facts.headers
+    ) { [restart] pending in
+      loop.execute { completion(restart?() ?? pending()) }
     }
   }
 
@@ -80,15 +128,19 @@ final class HTTPResponder: Sendable {
     return party
   }
 
-  /// Answers a request whose client was admitted. `body`: the complete body, or nothing if the
-  /// endpoint does not need it.
+  /// Answers a request. `admitted`: its party, or nil if that is not known yet. `body`: the
+  /// complete body, or nothing if the endpoint does not need it.
   func answer(
-    _ facts: RequestFacts, from party: RequestParty, body: ByteBuffer, on channel: any Channel
+    _ given: RequestFacts, from admitted: RequestParty?, body: ByteBuffer, on channel: any Channel
   ) async -> HTTPAnswer {
+    var facts: RequestFacts = given
+    let party: RequestParty = if let admitted { admitted } else { await admit(&facts, on: channel) }
     var answer: HTTPAnswer
     var again: EndpointRequest.Admission?
     if party.principal != nil {
-      again = { () async throws(HTTPProblem) in try await self.admitAgain(facts, on: channel) }
+      again = { [facts] () async throws(HTTPProblem) in
+        try await self.admitAgain(facts, on: channel)
+      }
     }
     switch facts.target {
     case .failure where facts.wayToConsole != nil && node.identity.hasConsole:
@@ -127,29 +179,6 @@ final class HTTPResponder: Sendable {
     }
   }
 
-  /// The header of an answer.
-  func head(of answer: HTTPAnswer, id: String, closes: Bool) -> HTTPResponseHead {
-    var fields: [(String, String)] = []
-    fields.reserveCapacity(5)
-    fields.append(("Content-Type", answer.contentType))
-    fields.append(
-      answer.stream == nil
-        ? ("Content-Length", String(answer.pieces.reduce(answer.body.count) { $0 + $1.count }))
-        : ("Cache-Control", "no-store"))
-    fields.append(("Date", dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000)))
-    fields.append(("X-Request-Id", id))
-    // Otherwise nginx holds events back until its buffer is full.
-    if answer.stream != nil { fields.append(("X-Accel-Buffering", "no")) }
-    if let seconds = answer.retryAfterSeconds { fields.append(("Retry-After", String(seconds))) }
-    if let location = answer.location { fields.append(("Location", location)) }
-    if answer.isPage { fields += HTTPAnswer.pageFields }
-    if let allow = answer.allow { fields.append(("Allow", allow)) }
-    // RFC 9110 §15.5.2 requires it.
-    if answer.status == 401 { fields.append(("WWW-Authenticate", "Bearer")) }
-    if answer.isIdempotencyHit { fields.append(("Idempotency-Hit", "true")) }
-    if closes { fields.append(("Connection", "close")) }
-    return HTTPResponseHead(
-      version: .http1_1, status: HTTPResponseStatus(statusCode: answer.status),
-      headers: HTTPHeaders(fields))
-  }
+  /// The value of the header field `Date`.
+  var date: String { dates.text(unixSeconds: node.wallNanoseconds() / 1_000_000_000) }
 }

@@ -99,27 +99,19 @@ private struct HTTPServer: Service {
     limits.maxHeaderFieldSize = configuration.headerByteCountMax
     limits.maxHeaderListSize = configuration.headerByteCountMax
     limits.maxHeaderFieldCount = configuration.headerCountMax
-    // The encoder would write chunks also for HTTP/1.0 and after HEAD.
-    var encoding = HTTPResponseEncoder.Configuration()
-    encoding.automaticallySetFramingHeaders = false
-    try pipeline.configureHTTPServerPipeline(
-      withPipeliningAssistance: false, withErrorHandling: false,
-      withOutboundHeaderValidation: false,
-      withEncoderConfiguration: encoding, withDecoderLimitConfiguration: limits)
+    let parser = HTTPRequestDecoder(leftOverBytesStrategy: .dropBytes, limitConfiguration: limits)
     let limit = TimeAmount.nanoseconds(configuration.requestNanosecondsMax)
-    let handler = RequestHandler(responder, registry, on: channel.eventLoop)
-    try pipeline.addHandlers([
-      RequestDeadlineHandler(limit: limit),
-      ConnectionHandler(
-        registry, tls, stallLimit: limit,
-        idleLimit: .nanoseconds(configuration.idleNanosecondsMax)
-      ), handler,
-    ])
+    let (writer, deadline) = (ResponseWriter(), RequestDeadlineHandler(limit: limit))
+    let connection = ConnectionHandler(
+      registry, tls, stallLimit: limit, idleLimit: .nanoseconds(configuration.idleNanosecondsMax))
+    let handler = RequestHandler(
+      responder, registry, writer, deadline, connection, on: channel.eventLoop)
+    try pipeline.addHandlers([writer, ByteToMessageHandler(parser), deadline, connection, handler])
     return Connection(
       channel: channel, handler: NIOLoopBound(handler, eventLoop: channel.eventLoop))
   }
 
-  /// Returns when the connection is closed and no task works for it any more.
+  /// Returns when the connection is closed and the node does not work for it any more.
   private func serve(_ connection: Connection) async {
     let channel = connection.channel
     await withTaskCancellationHandler {
@@ -131,9 +123,7 @@ private struct HTTPServer: Service {
     } onCancel: {
       channel.close(promise: nil)
     }
-    while let task = try? await channel.eventLoop.submit({ connection.handler.value.task }).get() {
-      await task.value
-    }
+    try? await channel.eventLoop.flatSubmit { connection.handler.value.workEnded() }.get()
   }
 }
 

@@ -24,8 +24,9 @@ final class RequestDeadlineHandler: ChannelInboundHandler {
 
   init(limit: TimeAmount) { self.limit = limit }
 
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    switch unwrapInboundIn(data) {
+  /// Called by ``RequestHandler`` with each part that arrives.
+  func received(_ part: HTTPServerRequestPart) {
+    switch part {
     case .head:
       isReading = true
       byteCount = 0
@@ -34,7 +35,6 @@ final class RequestDeadlineHandler: ChannelInboundHandler {
       isReading = false
       stop()
     }
-    context.fireChannelRead(data)
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {

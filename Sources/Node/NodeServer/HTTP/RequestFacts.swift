@@ -116,15 +116,18 @@ struct RequestFacts: Sendable {
     case idempotencyKey = "idempotency-key"
     case transferEncoding = "transfer-encoding"
 
-    private static let byLength: [[Name]] = (0...17).map { length in
-      allCases.filter { $0.rawValue.utf8.count == length }
+    private static let byLength: [[(name: Name, bytes: [UInt8])]] = (0...17).map { length in
+      allCases.filter { $0.rawValue.utf8.count == length }.map { ($0, Array($0.rawValue.utf8)) }
     }
 
     /// Finds a name in any case (RFC 9110 §5.1); nil for other fields.
-    init?(_ text: String) {
-      guard text.utf8.count < Self.byLength.count else { return nil }
-      let found = Self.byLength[text.utf8.count].first { name in
-        zip(name.rawValue.utf8, text.utf8).allSatisfy { $0 == ($1 < 0x41 ? $1 : $1 | 0x20) }
+    init?(_ given: String) {
+      var text: String = given
+      let found: Name? = text.withUTF8 { bytes in
+        guard bytes.count < Self.byLength.count else { return nil }
+        return Self.byLength[bytes.count].first { known in
+          known.bytes.elementsEqual(bytes) { $0 == ($1 < 0x41 ? $1 : $1 | 0x20) }
+        }?.name
       }
       guard let found else { return nil }
       self = found

@@ -5,43 +5,12 @@ import Synchronization
 
 /// Reads the requests of one connection, lets the node answer them, and writes the answers.
 ///
-/// It runs on the connection's event loop. A task on the same loop answers each request, so that no
-/// request changes threads before it reaches the log. SwiftNIO's parser precedes it. Requests that
-/// arrive before the present one is answered wait (RFC 9112 §9.3.2).
+/// It runs on the connection's event loop, where each request also starts: a short one without a
+/// task, and any other in a task. SwiftNIO's parser precedes it. Requests that arrive before the
+/// present one is answered wait (RFC 9112 §9.3.2).
 final class RequestHandler: ChannelDuplexHandler {
   typealias InboundIn = HTTPServerRequestPart
-  typealias OutboundIn = HTTPServerResponsePart
-  typealias OutboundOut = HTTPServerResponsePart
-
-  /// A request, from its header to the end of its body and of its answer.
-  private struct Exchange: Sendable {
-    var facts: RequestFacts
-    var step: Step
-    let start = NIODeadline.now()
-    /// Who sent it; nil until that is known.
-    var party: RequestParty?
-    var body = ByteBuffer()
-    /// Whether the request was read to its end.
-    var isRead = false
-    /// Whether it counts in the limit of long requests.
-    var isLong = false
-    /// Number of bytes that were discarded.
-    var skippedByteCount = 0
-  }
-
-  private enum Step: Sendable {
-    /// The client is identified before its body is read.
-    case admission
-    /// The body is read.
-    case body
-    /// The body is discarded, and the problem is the answer. The client receives it only if its
-    /// body is read.
-    case refusal(HTTPProblem)
-    /// The node works on the answer, or the client has no room for all of it yet.
-    case answer
-    /// The answer is written. What is left of the request is discarded.
-    case rest
-  }
+  typealias OutboundIn = Never
 
   /// What a task has found out.
   private enum TaskResult: Sendable {
@@ -61,16 +30,17 @@ final class RequestHandler: ChannelDuplexHandler {
   /// then receives the answer and not a reset (RFC 9112 §9.6). Some clients send the whole body
   /// before they read.
   private static let lingerByteCountMax = 32 << 20
-  /// Length of the pieces of a long answer, bytes. TLS keeps a buffer as long as the longest piece
-  /// for as long as the connection is open.
-  private static let pieceByteCountMax = 64 << 10
 
   private let responder: HTTPResponder
   private let registry: ConnectionRegistry
+  private let writer: ResponseWriter
+  // These two get each part from here, because unwrapping it in the pipeline is a dynamic cast.
+  private let deadline: RequestDeadlineHandler
+  private let connection: ConnectionHandler
   private let executor: LoopExecutor
   private var context: ChannelHandlerContext?
   /// The present request; nil between requests.
-  private var exchange: Exchange?
+  private var exchange: HTTPExchange?
   /// The part of the answer that the client has no room for yet.
   private var unwritten: ArraySlice<UInt8> = []
   /// What follows ``unwritten``, the last piece first.
@@ -94,11 +64,17 @@ final class RequestHandler: ChannelDuplexHandler {
   private var hasLeftHTTP = false
   private var hasResponded = false
   /// Works on the present request; nil if none does.
-  private(set) var task: Task<Void, Never>?
+  private var task: Task<Void, Never>?
+  /// Whether the node works on the present request, with or without a task.
+  private var isWorking: Bool = false
+  private var endOfWork: EventLoopPromise<Void>?
 
-  init(_ responder: HTTPResponder, _ registry: ConnectionRegistry, on loop: any EventLoop) {
-    self.responder = responder
-    self.registry = registry
+  init(
+    _ responder: HTTPResponder, _ registry: ConnectionRegistry, _ writer: ResponseWriter,
+    _ deadline: RequestDeadlineHandler, _ connection: ConnectionHandler, on loop: any EventLoop
+  ) {
+    (self.responder, self.registry) = (responder, registry)
+    (self.writer, self.deadline, self.connection) = (writer, deadline, connection)
     executor = LoopExecutor(loop)
   }
 
@@ -108,13 +84,16 @@ final class RequestHandler: ChannelDuplexHandler {
     (self.context, stream, unsent, unwritten) = (nil, nil, nil, [])
     if isReading { task?.cancel() }
     endWaiting()
-    // A request counts in the limits until its task ends. Otherwise a client that resets its
+    // A request counts in the limits until its work ends. Otherwise a client that resets its
     // connections could leave any number of requests behind.
-    if task == nil { dropExchange() } else { registry.requestAbandoned() }
+    if isWorking { registry.requestAbandoned() } else { dropExchange() }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    accept(.part(unwrapInboundIn(data)))
+    let part: HTTPServerRequestPart = unwrapInboundIn(data)
+    deadline.received(part)
+    connection.received(part, context)
+    accept(.part(part))
   }
 
   func read(context: ChannelHandlerContext) {
@@ -209,11 +188,7 @@ final class RequestHandler: ChannelDuplexHandler {
     // TLS would hold the write below back until the handshake is complete.
     guard hasResponded else { return context.close(promise: nil) }
     let channel = context.channel
-    // An empty write that skips the HTTP encoder is sent after all earlier ones.
-    let pipeline = context.pipeline.syncOperations
-    let encoder = try? pipeline.context(handlerType: HTTPResponseEncoder.self)
-    let sent =
-      encoder?.writeAndFlush(NIOAny(ByteBuffer())) ?? context.eventLoop.makeSucceededVoidFuture()
+    let sent = writer.sent() ?? context.eventLoop.makeSucceededVoidFuture()
     sent.assumeIsolated().whenComplete { _ in
       if self.isWaitingOver || self.isInputClosed || !mayLinger {
         channel.close(promise: nil)
@@ -230,7 +205,7 @@ extension RequestHandler {
     let facts = RequestFacts(head)
     let hasLongBody = facts.hasLongBody(over: responder.bodyByteCountMax)
     closes = !facts.isKeptAlive
-    exchange = Exchange(facts: facts, step: .body)
+    exchange = HTTPExchange(facts)
     if facts.ignoresBody(limit: responder.byteCountMax) {
       guard hasLongBody || facts.expectsContinue else { return }
       closes = true
@@ -242,20 +217,15 @@ extension RequestHandler {
   }
 
   private func admitted(_ party: RequestParty, _ facts: RequestFacts) {
-    guard let context, var exchange else { return }
-    let bytes = exchange.body
-    exchange.party = party
-    exchange.facts = facts
-    exchange.body = ByteBuffer()
-    exchange.step = .body
-    self.exchange = exchange
+    guard let exchange else { return }
+    let bytes = exchange.takeBody()
+    (exchange.party, exchange.facts, exchange.step) = (party, facts, .body)
     if case .failure = facts.target {
       closes = closes || !exchange.isRead
       answer()
     } else {
       if facts.expectsContinue, bytes.readableBytes == 0, !exchange.isRead {
-        let head = HTTPResponseHead(version: .http1_1, status: .continue)
-        context.writeAndFlush(wrapOutboundOut(.head(head)), promise: nil)
+        writer.sendContinue()
       }
       take(bytes)
       if exchange.isRead { finishReading() }
@@ -287,20 +257,19 @@ extension RequestHandler {
 
   /// Stops keeping a body that is too long, or for which there is no memory now.
   private func limitBody() {
-    guard var exchange, case .success(let target) = exchange.facts.target else { return }
+    guard let exchange, case .success(let target) = exchange.facts.target else { return }
     let limit = responder.byteCountMax(of: target.endpoint)
     if exchange.body.readableBytes > limit {
       exchange.facts.target = .failure(.bodyTooLarge(limit: limit))
       exchange.body = ByteBuffer()
-      self.exchange = exchange
       closes = true
       answer()
     } else if exchange.body.readableBytes > responder.bodyByteCountMax, !exchange.isLong {
       if responder.batches.enter() {
-        self.exchange?.isLong = true
+        exchange.isLong = true
       } else {
-        self.exchange?.body = ByteBuffer()
-        self.exchange?.step = .refusal(.tooManyBatches)
+        exchange.body = ByteBuffer()
+        exchange.step = .refusal(.tooManyBatches)
       }
     }
   }
@@ -333,9 +302,9 @@ extension RequestHandler {
 extension RequestHandler {
   /// Identifies the client of the present request.
   private func admit() {
-    guard let exchange, let channel = context?.channel else { return }
+    guard let given = exchange?.facts, let channel = context?.channel else { return }
     work { [responder] in
-      var facts = exchange.facts
+      var facts = given
       let party = await responder.admit(&facts, on: channel)
       return .admission(facts, party)
     }
@@ -344,28 +313,47 @@ extension RequestHandler {
   /// Lets the node answer the present request.
   private func answer() {
     guard let exchange, let channel = context?.channel else { return }
-    self.exchange?.step = .answer
-    self.exchange?.body = ByteBuffer()
-    work { [responder] in
-      var facts = exchange.facts
-      var party = exchange.party
-      if party == nil { party = await responder.admit(&facts, on: channel) }
-      return .answer(
-        await responder.answer(facts, from: party ?? .anyone, body: exchange.body, on: channel))
+    exchange.step = .answer
+    let (party, body) = (exchange.party, exchange.takeBody())
+    let bound = NIOLoopBound(self, eventLoop: executor.loop)
+    isWorking = responder.beginShort(exchange.facts, body: body, on: channel) { result in
+      let handler = bound.value
+      guard handler.endWork() else { return }
+      switch result {
+      case .response(let answer): handler.write(answer)
+      case .task(let rest): handler.work { .answer(await rest()) }
+      }
     }
+    guard !isWorking else { return }
+    work { [responder, facts = exchange.facts] in
+      .answer(await responder.answer(facts, from: party, body: body, on: channel))
+    }
+  }
+
+  /// Notes that the node's work has ended. Returns false if the connection was closed meanwhile.
+  private func endWork() -> Bool {
+    (task, isWorking) = (nil, false)
+    guard context == nil else { return true }
+    dropExchange()
+    registry.abandonedRequestEnded()
+    endOfWork.take()?.succeed()
+    return false
+  }
+
+  /// Completes when the node no longer works for this connection, which must be closed.
+  func workEnded() -> EventLoopFuture<Void> {
+    if isWorking { endOfWork = executor.loop.makePromise() }
+    return endOfWork?.futureResult ?? executor.loop.makeSucceededVoidFuture()
   }
 
   /// Starts a task on the event loop for the present request.
   private func work(_ body: @escaping @Sendable () async -> TaskResult) {
     let bound = NIOLoopBound(self, eventLoop: executor.loop)
+    isWorking = true
     task = Task(executorPreference: executor) {
       let result = await body()
       let handler = bound.value
-      handler.task = nil
-      guard handler.context != nil else {
-        handler.dropExchange()
-        return handler.registry.abandonedRequestEnded()
-      }
+      guard handler.endWork() else { return }
       switch result {
       case .admission(let facts, let party): handler.admitted(party, facts)
       case .answer(let answer): handler.write(answer)
@@ -381,7 +369,7 @@ extension RequestHandler {
 
   /// Writes the answer to the present request, or to one that cannot be read.
   private func write(_ answer: HTTPAnswer) {
-    guard let context else { return }
+    guard context != nil else { return }
     leaveLimit()
     hasResponded = true
     var isHead = false
@@ -399,12 +387,11 @@ extension RequestHandler {
         id, facts, status: answer.status, nanoseconds: nanoseconds,
         end: Int64(now.uptimeNanoseconds))
     }
-    var head = responder.head(of: answer, id: id, closes: closes)
-    if !closes, isOldVersion { head.headers.add(name: "Connection", value: "keep-alive") }
-    if answer.stream != nil, !isOldVersion, !isHead {
-      head.headers.add(name: "Transfer-Encoding", value: "chunked")
-    }
-    context.write(wrapOutboundOut(.head(head)), promise: nil)
+    connection.responseBegan(answer)
+    writer.begin(
+      answer, id: id, date: responder.date,
+      connection: closes ? "close" : isOldVersion ? "keep-alive" : nil,
+      isChunked: answer.stream != nil && !isOldVersion && !isHead)
     if !isHead {
       (unwritten, pieces, stream) = (answer.body[...], answer.pieces.reversed(), answer.stream)
       unsent = answer.unsent
@@ -419,16 +406,16 @@ extension RequestHandler {
     while !unwritten.isEmpty {
       guard context.channel.isWritable else {
         isWaitingForRoom = true
-        return context.flush()
+        return writer.flush()
       }
-      let piece = ByteBuffer(bytes: unwritten.prefix(Self.pieceByteCountMax))
-      unwritten = unwritten.dropFirst(piece.readableBytes)
+      let piece = unwritten.prefix(ResponseWriter.pieceByteCountMax)
+      unwritten = unwritten.dropFirst(piece.count)
       while unwritten.isEmpty, let next = pieces.popLast() { unwritten = next[...] }
-      context.write(wrapOutboundOut(.body(.byteBuffer(piece))), promise: nil)
+      writer.write(piece)
     }
     (unwritten, unsent) = ([], nil)
     if let stream {
-      context.flush()
+      writer.flush()
       isWaitingForRoom = !context.channel.isWritable
       guard !isWaitingForRoom else { return }
       return work { [responder] in
@@ -439,7 +426,8 @@ extension RequestHandler {
     // The next request arrives while the end is written.
     let isRead = exchange?.isRead ?? true
     if isRead { exchange = nil } else { exchange?.step = .rest }
-    context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+    connection.responseEnded()
+    writer.flush(isLast: true)
     if closes, isRead { closeWhenSent() } else { processWaiting() }
   }
 }
@@ -458,8 +446,8 @@ extension RequestHandler {
     if isReading {
       ClientProbe.begin(on: context.channel)
     } else if case .events? = stream, unwritten.isEmpty {
-      let comment: ByteBuffer = ByteBuffer(string: ":\n\n")
-      context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(comment))), promise: nil)
+      writer.write(ArraySlice(":\n\n".utf8))
+      writer.flush()
     }
   }
 

@@ -6,6 +6,7 @@ import Ledger
 import Logging
 import NIOCore
 import NIOPosix
+import NodeAPI
 import NodeRuntime
 import Raft
 import Replica
@@ -32,7 +33,7 @@ final class DriverLoop: @unchecked Sendable {
     let records: SubmittedRecords
     let reading: ClockReading
     let wantsEntries: Bool
-    let continuation: CheckedContinuation<SubmissionAnswer, Never>
+    let completion: @Sendable (SubmissionAnswer) -> Void
   }
 
   init(
@@ -63,26 +64,42 @@ final class DriverLoop: @unchecked Sendable {
   /// Submits records that a client sent together, from any thread. Returns the result of each when
   /// all are known.
   func submit(_ records: SubmittedRecords, wantsEntries: Bool) async -> SubmissionAnswer {
-    let reading = environment.readClock()
-    return await withCheckedContinuation { continuation in
-      let mail = QueuedSubmission(
-        records: records, reading: reading, wantsEntries: wantsEntries, continuation: continuation)
-      let isFirst = submissionQueue.withLock { submissionQueue in
-        submissionQueue.append(mail)
-        return submissionQueue.count == 1
-      }
-      if isFirst { loop.execute { self.openMailbox() } }
+    await withCheckedContinuation { continuation in
+      submit(records, wantsEntries: wantsEntries) { continuation.resume(returning: $0) }
     }
+  }
+
+  /// The same without a task. `completion` runs on the loop, and must not use the driver.
+  func submit(
+    _ records: SubmittedRecords, wantsEntries: Bool,
+    completion: @escaping @Sendable (SubmissionAnswer) -> Void
+  ) {
+    let mail = QueuedSubmission(
+      records: records, reading: environment.readClock(), wantsEntries: wantsEntries,
+      completion: completion)
+    let isFirst = submissionQueue.withLock { submissionQueue in
+      submissionQueue.append(mail)
+      return submissionQueue.count == 1
+    }
+    if isFirst { loop.execute { self.openMailbox() } }
   }
 
   /// Waits until this node's ledger and its published progress include everything that was
   /// acknowledged before the call. From any thread.
   func awaitLinearizable() async -> ReadResult {
     await withCheckedContinuation { continuation in
-      loop.execute {
-        self.driver.read(token: self.environment.register(read: continuation))
-        self.schedulePump()
-      }
+      confirm(.linearizable) { continuation.resume(returning: $0) }
+    }
+  }
+
+  /// Calls `completion` on the loop when a read is granted or refused. It may read the ledger only
+  /// if the read is granted. From any thread.
+  func confirm(_ consistency: ReadConsistency, completion: @escaping @Sendable (ReadResult) -> Void)
+  {
+    loop.execute {
+      guard consistency == .linearizable else { return completion(.granted) }
+      self.driver.read(token: self.environment.register(read: completion))
+      self.schedulePump()
     }
   }
 
@@ -201,12 +218,17 @@ final class DriverLoop: @unchecked Sendable {
     try await loop.flatSubmit { self.read(isLong: isLong, body) }.get()
   }
 
-  private func read<R: Sendable>(
+  /// The same on the loop. The permissions as of the read are published before it completes.
+  func read<R: Sendable>(
     isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> R
   ) -> EventLoopFuture<R> {
-    if !isLong, let result = driver.withLedger(body) { return loop.makeSucceededFuture(result) }
+    if !isLong, let result = driver.withLedger(body) {
+      publishProgress()
+      return loop.makeSucceededFuture(result)
+    }
     defer { lendLedger() }
     return environment.stages.read(isLong: isLong) { $0.withLedger(body) }
+      .always { _ in self.publishProgress() }
   }
 
   /// The ledger and its position as they are now, for a snapshot; see ``Replica/LedgerWork``'s
@@ -218,11 +240,18 @@ final class DriverLoop: @unchecked Sendable {
 
   /// Looks up an id among the waiting payments, and then in the ledger. In the other order, a
   /// payment that is applied between the two look-ups would be found in neither.
-  func lookup(_ id: TransactionID) async throws -> (known: TransactionLookup, isPending: Bool) {
-    let (pending, recalled) = try await loop.flatSubmit {
+  /// `problem` returns the error for a read that is not granted.
+  func lookup(
+    _ id: TransactionID, _ consistency: ReadConsistency,
+    problem: @escaping @Sendable (ReadResult) -> ReadProblem?
+  ) async throws -> (known: TransactionLookup, isPending: Bool) {
+    let promise = loop.makePromise(of: (PendingLookup, FromMemory<TransactionLookup>).self)
+    confirm(consistency) { result in
+      if let error = problem(result) { return promise.fail(error) }
       let pending = self.driver.pendingLookup(id)
-      return self.read { (pending, $0.recallLookup(id)) }
-    }.get()
+      self.read { (pending, $0.recallLookup(id)) }.cascade(to: promise)
+    }
+    let (pending, recalled) = try await promise.futureResult.get()
     let known =
       switch recalled {
       case .known(let known): known
@@ -257,16 +286,12 @@ final class DriverLoop: @unchecked Sendable {
   }
 
   private func openMailbox() {
-    let mails = submissionQueue.withLock { submissionQueue in
-      let mails = submissionQueue
-      submissionQueue.removeAll(keepingCapacity: true)
-      return mails
-    }
+    let mails = submissionQueue.withLock { exchange(&$0, with: []) }
     let now = environment.clock.now().monotonicNanoseconds
     let submissions = mails.map { mail in
       Submission(
         token: environment.register(
-          mail.continuation, id: mail.records.identity?.id, start: now),
+          mail.completion, id: mail.records.identity?.id, start: now),
         records: mail.records, reading: mail.reading, wantsEntries: mail.wantsEntries)
     }
     driver.submit(submissions)

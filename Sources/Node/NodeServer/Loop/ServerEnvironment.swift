@@ -46,9 +46,9 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   private var isOutdatednessStored: Bool = false
   private let snapshot: Mutex<RuntimeStatus?> = Mutex(nil)
   private var waiters: [UInt64: PaymentWaiter] = [:]
-  private var readWaiters: [UInt64: CheckedContinuation<ReadResult, Never>] = [:]
+  private var readWaiters: [UInt64: (ReadResult) -> Void] = [:]
   /// Granted reads that wait until the state they were granted with is published.
-  private var grantedReads: [CheckedContinuation<ReadResult, Never>] = []
+  private var grantedReads: [(ReadResult) -> Void] = []
   private var operatorWaiters: [UInt64: CheckedContinuation<OperatorResult, Never>] = [:]
   private var nextToken: UInt64 = 0
   private var hasStateChanged = false
@@ -65,7 +65,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
 
   /// A client that waits for the outcomes of its payments.
   private struct PaymentWaiter {
-    let continuation: CheckedContinuation<SubmissionAnswer, Never>
+    let completion: (SubmissionAnswer) -> Void
     /// Nil if it sent several together.
     let id: TransactionID?
     /// When the payment arrived, monotonic nanoseconds.
@@ -173,7 +173,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       if case .refused(let refusal)? = settlement.results.first, let id = waiter.id {
         journal?.refused(.paymentRefused, id, because: refusal.name, readClock())
       }
-      waiter.continuation.resume(returning: settlement)
+      waiter.completion(settlement)
     }
   }
 
@@ -188,15 +188,14 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       if answer.result == .granted {
         grantedReads.append(waiter)
       } else {
-        waiter.resume(returning: answer.result)
+        waiter(answer.result)
       }
     }
   }
 
   /// Lets the granted reads go on. Precondition: the present state is published.
   func resumeGrantedReads() {
-    for waiter in grantedReads { waiter.resume(returning: .granted) }
-    grantedReads.removeAll(keepingCapacity: true)
+    for waiter in exchange(&grantedReads, with: []) { waiter(.granted) }
   }
 
   func answerOperators(_ answers: [OperatorAnswer]) {
@@ -316,17 +315,17 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   // Called by ``DriverLoop``, on the loop.
 
   func register(
-    _ continuation: CheckedContinuation<SubmissionAnswer, Never>, id: TransactionID?,
+    _ completion: @escaping (SubmissionAnswer) -> Void, id: TransactionID?,
     start: Int64
   ) -> UInt64 {
     nextToken += 1
-    waiters[nextToken] = PaymentWaiter(continuation: continuation, id: id, start: start)
+    waiters[nextToken] = PaymentWaiter(completion: completion, id: id, start: start)
     return nextToken
   }
 
-  func register(read continuation: CheckedContinuation<ReadResult, Never>) -> UInt64 {
+  func register(read completion: @escaping (ReadResult) -> Void) -> UInt64 {
     nextToken += 1
-    readWaiters[nextToken] = continuation
+    readWaiters[nextToken] = completion
     return nextToken
   }
 
@@ -382,10 +381,14 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
 
   func snapshotIfPublished() -> RuntimeStatus? { snapshot.withLock { $0 } }
 
-  func currentSnapshot() -> RuntimeStatus {
-    guard let snapshot = snapshotIfPublished() else {
+  func currentSnapshot() -> RuntimeStatus { published { $0 } }
+
+  /// A part of the published state. A copy of all of it would retain dozens of references.
+  @inline(__always)
+  func published<Value: Sendable>(_ part: (RuntimeStatus) -> Value) -> Value {
+    guard let value = snapshot.withLock({ $0.map(part) }) else {
       preconditionFailure("the core publishes a snapshot before the first request")
     }
-    return snapshot
+    return value
   }
 }

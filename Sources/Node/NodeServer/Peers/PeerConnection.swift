@@ -111,7 +111,7 @@ final class PeerConnection: ChannelInboundHandler {
   /// Maximum size of data that waits for a slow peer. Above it messages are dropped, and consensus
   /// sends them again.
   private static let backlogByteCountMax = 64 << 20
-  /// Capacity of the receive buffer that is kept when it is empty. A larger buffer is released.
+  /// Capacity of the receive buffer above which its memory is returned to the system at the end.
   private static let unreadByteCountKept = 1 << 20
 
   init(
@@ -173,7 +173,7 @@ final class PeerConnection: ChannelInboundHandler {
     else { return }
     if !channel.isWritable, isBacklogged(channel) { return }
     let frame = encode(message)
-    channel.write(frame, promise: nil)
+    channel.pipeline.syncOperations.write(NIOAny(frame), promise: nil)
     count(frame.readableBytes, isReceived: false)
     unflushed = true
   }
@@ -308,11 +308,8 @@ extension PeerConnection {
       unread.moveReaderIndex(forwardBy: Int(length))
     }
     if unread.readableBytes == 0 {
-      if unread.capacity > Self.unreadByteCountKept {
-        unread = ByteBuffer()
-      } else {
-        unread.clear()
-      }
+      // The channel can use its buffer again only if nothing else refers to it.
+      unread = ByteBuffer()
     } else if unread.readerIndex > max(1 << 20, unread.readableBytes) {
       unread.discardReadBytes()
     }

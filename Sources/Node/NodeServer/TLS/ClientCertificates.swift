@@ -80,15 +80,24 @@ final class ClientCertificates: Sendable {
 
   /// Whom the certificate of a connection identifies, or why it is refused; nil without one.
   func client(of channel: any Channel) async -> Verdict? {
+    if let known = knownClient(of: channel) { return known }
     guard let presented = presented.withLock({ $0[ObjectIdentifier(channel)] }) else { return nil }
     let now = clock.host.now().monotonicNanoseconds
-    if let last = presented.last.withLock({ $0 }), now - last.nanoseconds < Self.ageNanosecondsMax {
-      return last.verdict
-    }
     let verdict = await verify(presented)
     if case .failure = verdict { counters.authenticationFailures.add("client_certificate") }
     presented.last.withLock { $0 = (verdict, now) }
     return verdict
+  }
+
+  /// The result of ``client(of:)``; the outer optional is nil if a verification is due.
+  func knownClient(of channel: any Channel) -> Verdict?? {
+    guard let presented = presented.withLock({ $0[ObjectIdentifier(channel)] }) else {
+      return .some(nil)
+    }
+    guard let last = presented.last.withLock({ $0 }),
+      clock.host.now().monotonicNanoseconds - last.nanoseconds < Self.ageNanosecondsMax
+    else { return .none }
+    return last.verdict
   }
 
   private func verify(_ presented: Presented) async -> Verdict {
