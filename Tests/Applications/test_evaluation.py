@@ -6,7 +6,7 @@ import sys
 import pytest
 from conftest import BIN, ROOT, run
 from evaluation.lab import Failed, Lab
-from evaluation.page import Table, figure, with_tables
+from evaluation.page import Table, figure, ranged, with_tables
 from evaluation.peers import postgres
 
 PAGE = "# Top\n\n| a |\n\n## One\n\nA | B\n\n| old |\n\nText\n\n| older |\n\n## Two\n| b |\n"
@@ -43,7 +43,10 @@ def test_cases_take_turns_and_a_resumed_run_measures_only_what_is_missing(tmp_pa
     with pytest.raises(Failed):
         Lab(tmp_path, tmp_path, is_quick=False, resumes=False).in_turn(cases)
     rows = Lab(tmp_path, tmp_path, is_quick=False, resumes=True).in_turn(cases)
-    assert rows == {"a": [{"rate": 2}], "b": [{"rate": 20}]}
+    assert {name: ranged(row) for name, [row] in rows.items()} == {
+        "a": "2 [1–9]",
+        "b": "20 [10–30]",
+    }
     assert "".join(order) == "ababaab"
 
 
@@ -83,6 +86,10 @@ def test_postgresql_does_the_work_of_checkouts():
               select *, sum(change) over so_far as total, count(*) over so_far as place
               from entries window so_far as (partition by account order by number)
             ) as running where balance <> total or number <> place"""
+        assert peer.even_checkouts(clients=4, seconds=1)["rate"] > 0
+        more = int(peer.query("select count(*) from holds")) - count
+        fees = "select count(*), sum(balance) from accounts where name ~ '^fees' and balance > 0"
+        assert peer.query(fees) == f"4|{120 * more}"
         assert peer.query(wrong) == "0"
         with pytest.raises(Failed, match="no rows"):
             peer.query("select capture(id, 1) from holds limit 1")

@@ -1,3 +1,4 @@
+import ArgumentParser
 import SyncpayClient
 import Bytes
 import PlainText
@@ -32,6 +33,24 @@ import Testing
       #expect(body["sender"] as? String != body["receiver"] as? String)
       #expect((body["transaction_id"] as? String)?.count == (load == .real ? 36 : 30))
     }
+  }
+
+  @Test func `single payments are sent like those of the client libraries`() throws {
+    let form = try HTTPCommand.parse([]).form
+    var requests = Workload(.real, accounts: 3, seed: 1).requests(to: address, as: form)
+    let parts = String(buffer: requests.next()).split(separator: "\r\n\r\n")
+    #expect(parts[0].hasPrefix("POST /v1/operations HTTP/1.1"))
+    #expect(parts[1].first == "[" && parts[1].last == "]")
+    #expect(try object(Array(parts[1].utf8.dropFirst().dropLast()))["type"] as? String == "payment")
+  }
+
+  @Test(arguments: [
+    (#"[{"type":"payment","status":"applied"}]"#, 200), (#"[{"code":"outcome_unknown"}]"#, 503),
+    (#"[{"type":"payment","status":"rejected"}]"#, 409),
+  ])
+  func `only an applied element counts as acknowledged`(body: String, status: Int) {
+    let answer = RequestAnswer(status: 200, body: Array(body.utf8), closes: false)
+    #expect(BatchForm.operation.status(of: answer) == status)
   }
 
   @Test(arguments: PaymentLoad.allCases)

@@ -1,6 +1,6 @@
 """Measures on this machine, and writes the tables and plots of Benchmarks.md.
 
-A whole run takes about an hour, and also writes the figures of README.md. Chosen
+A whole run takes about two hours, and also writes the figures of README.md. Chosen
 sections and a comparison are only printed, so the page always has the figures of one run.
 Exit status: 0; 1 if something could not be measured, and then no page is changed; 2 for usage.
 """
@@ -16,7 +16,7 @@ from pathlib import Path
 
 from . import baseline, checkouts, clocks, failures, payments, readers
 from .lab import ROOT, Failed, Lab, Row, run
-from .page import Table, figure, with_tables
+from .page import Table, figure, ranged, with_tables
 
 PAGE = "Sources/Manual/Reference/Benchmarks.md"
 SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
@@ -49,41 +49,36 @@ def machine(lab: Lab) -> Table:
     report = lab.once("machine", ask)
     host = report["machine"]
     memory = f"{host['memory_bytes'] / 2**30:.0f} GiB"
-    row = [host["cpu"], str(host["cores"]), memory, f"`{report['commit']}`", report["date"][:10]]
-    return Table(["processor", "cores", "memory", "commit", "date"], [row])
+    row = [host["cpu"], str(host["cores"]), memory, host["file_system"]]
+    row += [f"`{report['commit']}`", report["date"][:10]]
+    return Table(["processor", "cores", "memory", "file system", "commit", "date"], [row])
 
 
 def headlines(lab: Lab) -> Table:
     """The README's table, from figures that have been measured."""
     lab.section = "Checkouts"
-    own, _, peer = checkouts.figures(lab).values()
-    lab.section = "Single payments"
-    one, many = (
-        {name: figure(rows[place]["rate"]) for name, rows in payments.singles(lab).items()}
-        for place in (0, 1)
-    )
-    lab.section = "Failover"
-    gap = failures.killed(lab)[0]["median_ms"]
-    peer_gap = figure(statistics.median(failures.etcd_killed(lab)))
-    others = "etcd {etcd} writes, PostgreSQL {PostgreSQL}".format_map
-    even = f"{many['PostgreSQL, no busy account']} if no account is busy"
+    own, _, (*peer, even) = checkouts.figures(lab).values()
     rows = [
-        *(
-            [f"{work}, a second", figure(mine["rate"]), f"PostgreSQL {figure(other['rate'])}"]
-            for work, mine, other in zip(checkouts.WORKS, own, peer, strict=True)
-        ),
-        [
-            "single payments a second with `POST /payment`, 64 clients",
-            many["syncpay"],
-            f"{others(many)} ({even})",
-        ],
-        ["the same with one client", one["syncpay"], others(one)],
-        [
-            "from a killed leader to the next payment (short ids and names), median",
-            f"{gap} ms",
-            f"etcd {peer_gap} ms",
-        ],
+        [f"{work}, a second", ranged(mine), f"PostgreSQL {figure(other['rate'])}"]
+        for work, mine, other in zip(checkouts.titles(own), own, peer, strict=True)
     ]
+    rows[-1][-1] += f" ({figure(even['rate'])} if no account is busy)"
+    lab.section = "Single payments"
+    singles = payments.singles(lab)
+    for place, title in (1, "single payments a second, 64 clients"), (0, "the same with 1 client"):
+        rates = {name: figure(levels[place]["rate"]) for name, levels in singles.items()}
+        others = (
+            f"etcd {rates['etcd']} writes of one key, PostgreSQL {rates['PostgreSQL']}"
+            f" ({rates['PostgreSQL, no busy account']} if no account is busy)"
+        )
+        rows.append([title, ranged(singles["syncpay"][place]), others])
+    lab.section = "Failover"
+    for title, cause, lost in (
+        ("from a killed leader process to the next payment, median", "killed", failures.killed),
+        ("the same if the leader's host is silent", "silent", failures.silent),
+    ):
+        gap = figure(statistics.median(failures.on_etcd(lab, cause)))
+        rows.append([title, f"{lost(lab)[0]['median_ms']} ms", f"etcd {gap} ms"])
     return Table(["", "syncpay", "others"], rows)
 
 

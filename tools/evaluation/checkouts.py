@@ -17,23 +17,32 @@ def on_syncpay(lab: Lab, *options: object) -> list[Row]:
 
 
 def on_postgres(lab: Lab) -> list[Row]:
+    """One row for each of the works, and one for single checkouts without a busy account."""
     with postgres(lab.size(20_000, 100)) as cluster:
-        return cluster.checkouts(*lab.size((25, 4000, 64, 4), (2, 20, 2, 1)))
+        lists, singles = lab.size(((25, 4000), (64, 10)), ((2, 20), (2, 1)))
+        return [*cluster.checkouts(*lists, *singles), cluster.even_checkouts(*singles)]
 
 
 def figures(lab: Lab) -> dict[str, list[Row]]:
     return lab.in_turn(
         {
-            "syncpay": partial(on_syncpay, lab, "--no-entries"),
-            "entries": partial(on_syncpay, lab),
+            "syncpay": partial(on_syncpay, lab),
+            "without entries": partial(on_syncpay, lab, "--no-entries"),
             "PostgreSQL": partial(on_postgres, lab),
         }
     )
 
 
+def titles(own: list[Row]) -> list[str]:
+    """The works, with the mean size of the pages that were read."""
+    size = f"pages of {own[1]['entries_per_page']:.0f} entries"
+    return [work.replace("pages of entries", size) for work in WORKS]
+
+
 def checkouts(lab: Lab) -> list[Table]:
-    rows = figures(lab)
-    sides = zip(WORKS, rows["syncpay"], rows["PostgreSQL"], strict=True)
-    body = [[work, rate(own), rate(peer)] for work, own, peer in sides]
-    body.insert(1, ["the same, with entries in the response", rate(rows["entries"][0]), ""])
+    own, brief, (*peer, even) = figures(lab).values()
+    sides = zip(titles(own), own, peer, strict=True)
+    body = [[work, rate(mine), rate(other)] for work, mine, other in sides]
+    body.insert(1, ["the same with `entries=false`", rate(brief[0]), ""])
+    body.append(["the same without a busy account", "", rate(even)])
     return [Table([HEAD, "syncpay", "PostgreSQL"], body)]

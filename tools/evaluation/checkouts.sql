@@ -45,7 +45,7 @@ begin
   return h.id;
 end $$ language plpgsql;
 
-create function capture(hold text, fee bigint) returns void as $$
+create function capture(hold text, fee bigint, fees text default wallet(0)) returns void as $$
 declare
   h holds;
   own text := gen_random_uuid();
@@ -56,7 +56,7 @@ begin
     perform from accounts where name in (h.sender, h.receiver) order by name for no key update;
     perform post((own, h.sender, h.receiver, h.amount, -h.amount, null));
     -- The busy account is locked last, and so for the shortest time.
-    perform post((own, h.receiver, wallet(0), fee, 0, null));
+    perform post((own, h.receiver, fees, fee, 0, null));
   end if;
 end $$ language plpgsql;
 

@@ -1,14 +1,16 @@
 """The sections on lost nodes: failover, rejoining and restarts."""
 
 import json
+import signal
 import statistics
 
 from .lab import ROOT, Lab, Row
-from .page import Table, figure
+from .page import BY_BATCH_SIZE, Table, figure
 from .peers import etcd
 from .plots import Panel, draw
 
 HEAD = ["next payment: median / maximum, ms", "longest wait of a client: p90 / maximum, ms"]
+SIGNALS = {"killed": signal.SIGKILL, "silent": signal.SIGSTOP}
 
 
 def lose_leaders(lab: Lab, kills: int, *options: object) -> list[Row]:
@@ -29,12 +31,16 @@ def killed(lab: Lab) -> list[Row]:
     return lose_leaders(lab, 30)
 
 
-def etcd_killed(lab: Lab) -> list[float]:
+def silent(lab: Lab) -> list[Row]:
+    return lose_leaders(lab, 15, "--pause")
+
+
+def on_etcd(lab: Lab, cause: str) -> list[float]:
     def measure() -> list[float]:
         with etcd() as cluster:
-            return [cluster.failover() for _ in range(lab.size(7, 1))]
+            return [cluster.failover(SIGNALS[cause]) for _ in range(lab.size(7, 1))]
 
-    return lab.once("etcd", measure)
+    return lab.once(f"etcd, {cause}", measure)
 
 
 def failover(lab: Lab) -> list[Table]:
@@ -42,7 +48,7 @@ def failover(lab: Lab) -> list[Table]:
         "stopped": lose_leaders(lab, 15, "--stop"),
         "killed": killed(lab),
         "killed, 200 clients": lose_leaders(lab, 30, "--clients", 200),
-        "silent": lose_leaders(lab, 15, "--pause"),
+        "silent": silent(lab),
     }
     beats = {"50": causes["silent"]}
     for name, kills in (("fast-failover", 15), ("wan", 5)):
@@ -50,7 +56,7 @@ def failover(lab: Lab) -> list[Table]:
         settings = [f"--set=raft.{key}={value}" for key, value in raft.items()]
         beats[str(raft["heartbeat_milliseconds"])] = lose_leaders(lab, kills, "--pause", *settings)
     beats = dict(sorted(beats.items(), key=lambda item: int(item[0])))
-    peer = etcd_killed(lab)
+    peer = {cause: on_etcd(lab, cause) for cause in SIGNALS}
 
     def panel(title: str, axis: str, rows: dict[str, list[Row]]) -> Panel:
         series = {
@@ -63,9 +69,12 @@ def failover(lab: Lab) -> list[Table]:
         lab, "failover",
         [panel("ms, by cause", "", causes), panel("ms, silent leader", "heartbeat, ms", beats)],
     )  # fmt: skip
-    of_etcd = ["etcd, killed", f"{figure(statistics.median(peer))} / {figure(max(peer))}", ""]
+    of_etcd = [
+        [f"etcd, {cause}", f"{figure(statistics.median(times))} / {figure(max(times))}", ""]
+        for cause, times in peer.items()
+    ]
     return [
-        Table(["leader", *HEAD], [*([name, *cells(own)] for name, own in causes.items()), of_etcd]),
+        Table(["leader", *HEAD], [[name, *cells(own)] for name, own in causes.items()] + of_etcd),
         Table(["heartbeat, ms", *HEAD], [[name, *cells(own)] for name, own in beats.items()]),
     ]
 
@@ -80,6 +89,9 @@ def rejoining(lab: Lab) -> list[Table]:
 
 
 def restart(lab: Lab) -> list[Table]:
-    rows = lab.whole("restart", "--nodes", 1, "--runs", 3)
-    body = [[row["start"], row["median_ms"] / 1000, row["resident_mib"]] for row in rows]
-    return [Table(["start", "seconds", "peak of memory, MiB"], body)]
+    large, tiny = (lab.whole("restart", "--nodes", 1, "--runs", 3, "--batch", n) for n in (1000, 1))
+    body = [
+        [one["start"], one["median_ms"] / 1000, other["median_ms"] / 1000, one["resident_mib"]]
+        for one, other in zip(tiny, large, strict=True)
+    ]
+    return [Table(["start", *BY_BATCH_SIZE, "peak of memory, MiB"], body)]

@@ -50,9 +50,11 @@ def until(check: Callable[[], T | None], problem: str) -> T:
 
 
 def medians(rows: list[Row]) -> Row:
-    """The median of each number in these rows."""
+    """The median of each number in these rows, and the range of their rates."""
     numbers = [name for name, value in rows[0].items() if isinstance(value, int | float)]
-    return rows[0] | {name: statistics.median(row[name] for row in rows) for name in numbers}
+    middle = {name: statistics.median(row[name] for row in rows) for name in numbers}
+    rates = [row["rate"] for row in rows]
+    return rows[0] | middle | {"rate_min": min(rates), "rate_max": max(rates)}
 
 
 class Lab:
@@ -60,9 +62,8 @@ class Lab:
 
     def __init__(self, programs: Path, output: Path, is_quick: bool, resumes: bool) -> None:
         self.programs, self.output, self.is_quick = programs, output, is_quick
-        self.rounds, self.seconds = (1, 0.2) if is_quick else (3, 2.0)
-        # Long enough to include the end of a segment, which delays one batch.
-        self.batch_seconds = self.seconds * 2.5
+        # A round must include several passes of the index, and for batches the end of a segment.
+        self.rounds, self.seconds = (1, 0.2) if is_quick else (3, 10.0)
         self.journal = output / "figures.json"
         (output / "data").mkdir(parents=True, exist_ok=True)
         kept = resumes and self.journal.exists()
@@ -120,7 +121,7 @@ class Lab:
 
     def batches(self, *options: object) -> list[Row]:
         """Batches of one client on a new cluster: one row."""
-        seconds = self.batch_seconds
+        seconds = max(self.seconds, 0.5)
         (row,) = self.bench("batches", "--clients", 1, "--seconds", seconds, *self.load, *options)
         row["rate"] = row["indexed_per_second"]
         row["p50_ms"], row["p99_ms"] = row["batch_p50_ms"], row["batch_p99_ms"]

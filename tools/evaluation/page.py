@@ -8,6 +8,7 @@ from .lab import Failed, Row
 
 TABLE = re.compile(r"(?:^\|.*\n)+", re.MULTILINE)
 SECTION = re.compile(r"(?=^## )", re.MULTILINE)
+BY_BATCH_SIZE = ["seconds, 1 payment in a batch", "1,000 in a batch"]
 
 
 def figure(value: float) -> str:
@@ -17,9 +18,14 @@ def figure(value: float) -> str:
     return f"{rounded:,.{0 if is_whole else 1 if rounded >= 10 else 2}f}"
 
 
+def ranged(row: Row) -> str:
+    """The median rate of the rounds, with the lowest and the highest."""
+    return f"{figure(row['rate'])} [{figure(row['rate_min'])}–{figure(row['rate_max'])}]"
+
+
 def rate(row: Row) -> str:
-    """A rate with its latencies."""
-    return f"{figure(row['rate'])} ({figure(row['p50_ms'])} / {figure(row['p99_ms'])})"
+    """A rate with its range and its latencies."""
+    return f"{ranged(row)} ({figure(row['p50_ms'])} / {figure(row['p99_ms'])})"
 
 
 def counted(count: int, noun: str) -> str:

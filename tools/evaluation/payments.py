@@ -8,7 +8,7 @@ from .page import Table, counted, rate
 from .peers import etcd, postgres
 from .plots import Panel, draw, load_panels
 
-HEAD = "a second (p50 / p99 in ms)"
+HEAD = "a second [range] (p50 / p99 in ms)"
 
 
 def by_clients(clients: list[int], rows: dict[str, list[Row]]) -> Table:
@@ -23,7 +23,7 @@ def on_etcd(lab: Lab, clients: list[int]) -> list[Row]:
 
 def on_postgres(lab: Lab, loads: list[tuple[int, int]], is_even: bool = False) -> list[Row]:
     """`loads`: the number of clients and the size of their batches."""
-    seconds = ceil(lab.batch_seconds if loads[-1][1] > 1 else lab.seconds)
+    seconds = ceil(lab.seconds)
     with postgres(lab.size(100_000, 100)) as cluster:
         return [cluster.load(count, seconds, size, is_even) for count, size in loads]
 

@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import tempfile
@@ -30,6 +31,8 @@ SINGLE_CHECKOUT = r"""
 select hold(h) as id from some_holds(1, {accounts}) h \gset
 select capture(:id, 120)
 """
+# Each client has its own account for fees, so no checkout waits for that lock.
+EVEN_CHECKOUT = SINGLE_CHECKOUT.replace("120", "120, 'fees/' || :client_id")
 PAGE = r"""
 \set customer random({accounts} / 20 + 1, {accounts} - 1)
 select * from entries where account = wallet(:customer) order by number desc limit 50
@@ -46,7 +49,7 @@ def summary(microseconds: list[int], seconds: float, size: int = 1) -> Row:
 
 
 class Etcd:
-    """Puts of 150 bytes over gRPC, by h2load, to the leader."""
+    """Puts of 150 bytes to one key over gRPC, by h2load, to the leader."""
 
     def __init__(self, directory: Path) -> None:
         ports = free_ports(6)
@@ -113,16 +116,17 @@ class Etcd:
             raise Failed(f"etcd answered {len(times)} puts and made {made}")
         return summary(times, seconds)
 
-    def failover(self) -> float:
-        """Milliseconds from SIGKILL of the leader until another member acknowledges a put."""
+    def failover(self, cause: signal.Signals) -> float:
+        """Milliseconds from a signal to the leader until another member acknowledges a put."""
         leader, key = self.leader(), base64.b64encode(b"after").decode()
-        self.processes[leader].kill()
+        self.processes[leader].send_signal(cause)
         start, tries = time.monotonic(), 0
         while not self.ask((leader + 1 + tries % 2) % 3, "kv/put", {"key": key}, 0.2):
             tries += 1
             if time.monotonic() > start + 30:
                 raise Failed("etcd has no new leader after 30 s")
         took = time.monotonic() - start
+        self.processes[leader].kill()
         self.processes[leader].wait()
         self.launch(leader, "existing")
         return took * 1000
@@ -215,7 +219,12 @@ class Postgres:
 
         paid = counted(lists, rounds, size)
         self.query("analyze")
-        return [paid, counted(page, 500, 1), self.for_seconds(single, clients, seconds, 1)]
+        return [paid, counted(page, 400 * rounds, 1), self.for_seconds(single, clients, seconds, 1)]
+
+    def even_checkouts(self, clients: int, seconds: int) -> Row:
+        """Single checkouts without a busy account. Call `checkouts` first."""
+        self.query(f"insert into accounts select 'fees/' || generate_series(0, {clients - 1})")
+        return self.for_seconds(EVEN_CHECKOUT.format(accounts=self.accounts), clients, seconds, 1)
 
     def for_seconds(self, script: str, clients: int, seconds: int, size: int) -> Row:
         # Each connection is a new process, whose first payments are slow. They do not count.

@@ -1,7 +1,7 @@
 """The sections on accounts, dates, search, the feed and audits."""
 
 from .lab import Lab, Row
-from .page import Table
+from .page import BY_BATCH_SIZE, Table
 
 
 def columns(rows: list[Row], **titles: str) -> Table:
@@ -66,10 +66,12 @@ def feed(lab: Lab) -> list[Table]:
     return [columns(lab.whole("feed", "--rounds", 1), figure="figure", median="value")]
 
 
-def reports(lab: Lab) -> list[Row]:
-    return lab.whole("audit", "--runs", 1)
-
-
 def audits(lab: Lab) -> list[Table]:
-    named = [row | {"report": f"`{row['report']}`"} for row in reports(lab)]
-    return [columns(named, report="report", seconds="seconds", resident_mb="memory, MB")]
+    names = "ledger", "verify", "replay", "timeline", "skew", "period"
+    options = ["--runs=1", *(f"--report={name}" for name in names)]
+    large, tiny = (lab.whole("audit", *options, "--batch", size) for size in (1000, 1))
+    body = [
+        [f"`{one['report']}`", one["seconds"], other["seconds"], one["resident_mb"]]
+        for one, other in zip(tiny, large, strict=True)
+    ]
+    return [Table(["report", *BY_BATCH_SIZE, "memory, MB"], body)]

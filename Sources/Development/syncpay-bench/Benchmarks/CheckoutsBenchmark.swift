@@ -28,15 +28,15 @@ struct CheckoutsBenchmark: Sendable {
         .count("checkouts_in_a_list", settings.listCount), .flag("entries", settings.entries),
         .count("connections", settings.connections),
       ])
-    section.results = try await withEventLoops(1) { group in
+    (section.results, section.totals) = try await withEventLoops(1) { group in
       try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
         try await workload.prepare(nodes, on: group)
         let leader = nodes.addresses[try await nodes.leader(on: group)]
-        let rows: [[Field]] = try await listsAndPages(at: leader, of: nodes.addresses, on: group)
+        let (rows, totals) = try await listsAndPages(at: leader, of: nodes.addresses, on: group)
         let (figures, share) = try await NodeState.indexing(nodes.addresses, on: group) {
           try await singles(at: nodes.addresses, on: group)
         }
-        return rows + [row("singles", figures, share: share)]
+        return (rows + [row("singles", figures, share: share)], totals)
       }
     }
     section.notes.append(
@@ -46,7 +46,7 @@ struct CheckoutsBenchmark: Sendable {
 
   private func listsAndPages(
     at node: NodeAddress, of nodes: [NodeAddress], on group: any EventLoopGroup
-  ) async throws -> [[Field]] {
+  ) async throws -> (rows: [[Field]], totals: [Field]) {
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
     var random = SeededGenerator(seed: settings.shared.seed)
@@ -62,19 +62,27 @@ struct CheckoutsBenchmark: Sendable {
       return paying.takeFigures()
     }
     let reading = LoadGenerator(clients: 1, requests: settings.pageCount)
-    _ = try await reading.run {
-      try await $0.loop { number in
+    let entryCounts: [Int] = try await reading.run { client in
+      var total: Int = 0
+      try await client.loop { number in
         let name = lists[number % lists.count][number % settings.listCount].customer
         let line = "GET /v1/accounts/\(name.queryEncoded)/entries?order=desc&limit=50"
         let head = BatchRequests.head(line, to: node, key: workload.key?.text)
         let page = try await connection.ask(ByteBuffer(string: head + "\r\n"), within: .seconds(60))
-        guard BatchRequests.count(of: #""other_account""#, in: page.body) >= 2 else {
+        let count: Int = BatchRequests.count(of: #""other_account""#, in: page.body)
+        guard count >= 2 else {
           throw CommandFailure(.refused, "\(line) gave no entries (\(page.status)).")
         }
+        total += count
         return 1
       }
+      return total
     }
-    return [row("lists", paid, share: share), row("pages", reading.takeFigures(), share: 1)]
+    let mean: Double = Double(entryCounts[0]) / Double(settings.pageCount)
+    return (
+      [row("lists", paid, share: share), row("pages", reading.takeFigures(), share: 1)],
+      [.real("entries_per_page", mean, decimals: 1)]
+    )
   }
 
   private func singles(
@@ -104,17 +112,15 @@ struct CheckoutsBenchmark: Sendable {
     return load.takeFigures()
   }
 
-  /// One request with the holds, and one with the captures.
+  /// One request with the holds, and one with the captures, as the client libraries send them.
   private func requests(for checkouts: [Checkout], to node: NodeAddress) -> [ByteBuffer] {
-    let isList = checkouts.count > 1
-    let list = "operations" + (settings.entries ? "" : "?entries=false")
-    let parts = [("holds", checkouts.map(\.hold)), ("groups", checkouts.map(\.capture))]
-    return parts.map { route, lines in
-      let line = "POST /v1/" + (isList ? list : route)
-      let body = lines.joined(separator: "\n")
+    let isBrief: Bool = checkouts.count > 1 && !settings.entries
+    let line: String = "POST /v1/operations" + (isBrief ? "?entries=false" : "")
+    return [checkouts.map(\.hold), checkouts.map(\.capture)].map { operations in
+      let body: String = "[\(operations.joined(separator: ","))]"
       return ByteBuffer(
         string: BatchRequests.head(line, to: node, key: workload.key?.text)
-          + "Content-Type: application/\(isList ? "x-ndjson" : "json")\r\n"
+          + "Content-Type: application/json\r\n"
           + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
     }
   }

@@ -149,7 +149,7 @@ struct RestartBenchmark: Sendable {
       name: "restart",
       settings: [
         .count("payments", settings.log.events), .count("accounts", settings.log.accounts),
-        .count("nodes", settings.nodes.count),
+        .count("nodes", settings.nodes.count), .count("batch_events", settings.log.batch),
         .text("overrides", settings.nodes.overrides.joined(separator: " ")),
       ])
     section.results = [

@@ -27,9 +27,9 @@ struct CheckoutsCommand: BenchCommand {
   /// Checkouts in a list.
   var listCount: Int = 4000
   var accounts: Int = 20_000
-  var pageCount: Int = 500
+  var pageCount: Int = 10_000
   var connections: Int = 64
-  var seconds: Double = 4
+  var seconds: Double = 10
 
   func validate() throws {
     guard (1...7).contains(replicas), (1...500).contains(rounds) else {

@@ -95,6 +95,9 @@ struct RestartCommand: AsyncParsableCommand {
   @Option(help: "Number of accounts.")
   var accounts = RestartSettings().log.accounts
 
+  @Option(help: "Payments in a batch. Single requests make batches of one or two.")
+  var batch: Int = RestartSettings().log.batch
+
   @Option(name: .customLong("nodes"), help: "Number of nodes.")
   var nodeCount = RestartSettings().nodes.count
 
@@ -105,7 +108,7 @@ struct RestartCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...1_000_000_000).contains(events), (2...999_999).contains(accounts),
-      (1...9).contains(nodeCount), (1...100).contains(runs)
+      (1...9).contains(nodeCount), (1...100).contains(runs), (1...8192).contains(batch)
     else { throw ValidationError("A number is out of range.") }
   }
 
@@ -113,7 +116,7 @@ struct RestartCommand: AsyncParsableCommand {
     var settings = shared.toy ? .toy : RestartSettings()
     if !shared.toy {
       settings.log.events = events
-      settings.log.accounts = accounts
+      (settings.log.accounts, settings.log.batch) = (accounts, batch)
       settings.nodes.count = nodeCount
       settings.runs = runs
     }

@@ -63,8 +63,11 @@ struct HTTPCommand: BenchCommand {
 
   @OptionGroup var payments: LoadOptions
 
-  @Flag(help: "Use POST /v1/payments, whose answer has the entries, instead of POST /payment.")
+  @Flag(help: "Use POST /v1/payments instead of the client libraries' POST /v1/operations.")
   var entries = false
+
+  @Flag(help: "Use the predecessor's POST /payment, whose response has no entries.")
+  var predecessor: Bool = false
 
   @Option(
     help: ArgumentHelp(
@@ -90,13 +93,16 @@ struct HTTPCommand: BenchCommand {
     return address
   }
 
-  var form: BatchForm { entries ? .entries : .single }
+  var form: BatchForm { entries ? .entries : predecessor ? .single : .operation }
 
   func validate() throws {
     guard connections.allSatisfy({ (1...60_000).contains($0) }), (1...9).contains(nodeCount),
       (0...3_600).contains(warmup), seconds > 0, seconds <= 3_600,
       (1...100).contains(runs), (1...64).contains(threads)
     else { throw ValidationError("A number is out of range.") }
+    guard !entries || !predecessor else {
+      throw ValidationError("--entries and --predecessor cannot be combined.")
+    }
     guard [nil, "local", "linearizable"].contains(read) else {
       throw ValidationError("--read: local or linearizable.")
     }

@@ -12,23 +12,36 @@ enum BatchForm: String, ExpressibleByArgument, CaseIterable, Sendable {
   case packed, ndjson, json
   /// NDJSON for `/v1/operations`, whose answer has the entries.
   case operations
+  /// An array of one payment for `/v1/operations`, as the client libraries send it.
+  case operation
   /// One payment for `/payment`.
   case single
   /// One payment for `/v1/payments`, whose answer has the entries.
   case entries
 
   /// Whether a request has one payment.
-  var isSingle: Bool { self == .single || self == .entries }
+  var isSingle: Bool { self == .single || self == .entries || self == .operation }
+  fileprivate var isOfOperations: Bool { self == .operations || self == .operation }
+  fileprivate var isArray: Bool { self == .json || self == .operation }
 
   fileprivate var path: String {
-    self == .single ? "/payment" : self == .operations ? "/v1/operations" : "/v1/payments"
+    self == .single ? "/payment" : isOfOperations ? "/v1/operations" : "/v1/payments"
+  }
+
+  /// The status of a single payment. The response to an array has 200 even if its element is
+  /// rejected or in doubt.
+  func status(of answer: RequestAnswer) -> Int {
+    guard self == .operation, answer.status == 200,
+      !answer.body.starts(with: #"[{"type":"payment","status":"applied""#.utf8)
+    else { return answer.status }
+    return BatchRequests.count(of: "outcome_unknown", in: answer.body) > 0 ? 503 : 409
   }
 
   fileprivate var contentType: String {
     switch self {
     case .packed: "application/vnd.syncpay.batch"
     case .ndjson, .operations: "application/x-ndjson"
-    case .json, .single, .entries: "application/json"
+    case .json, .single, .entries, .operation: "application/json"
     }
   }
 }
@@ -74,12 +87,12 @@ struct BatchRequests {
       let (sender, receiver) = load.parties(among: accounts, &random)
       let texts =
         [load.name(sender), load.name(receiver)] + (load == .real ? [PaymentLoad.reference] : [])
-      if form == .json { body.append(contentsOf: (number == 0 ? "[" : ",").utf8) }
+      if form.isArray { body.append(contentsOf: (number == 0 ? "[" : ",").utf8) }
       places.append(
         form == .packed ? pack(cents, texts, into: &body) : write(cents, texts, into: &body))
       if form == .ndjson || form == .operations { body.append(contentsOf: "\n".utf8) }
     }
-    if form == .json { body.append(contentsOf: "]".utf8) }
+    if form.isArray { body.append(contentsOf: "]".utf8) }
     let head =
       Self.head("POST " + form.path, to: target, key: key)
       + "Content-Type: \(form.contentType)\r\nContent-Length: \(body.count)\r\n\r\n"
@@ -121,7 +134,7 @@ struct BatchRequests {
     let fields = zip(
       ["transaction_id", "sender", "receiver", "reference"],
       [String(repeating: "0", count: idByteCount)] + texts)
-    body.append(contentsOf: (form == .operations ? #"{"type":"payment","# : "{").utf8)
+    body.append(contentsOf: (form.isOfOperations ? #"{"type":"payment","# : "{").utf8)
     let starts = fields.map { name, text in
       body.append(contentsOf: #""\#(name)":"\#(text)","#.utf8)
       return body.count - text.utf8.count - 2

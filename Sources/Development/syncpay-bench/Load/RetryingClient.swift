@@ -24,7 +24,7 @@ struct RetryingClient {
   /// Creates a client that starts with the node at `position`.
   init(of addresses: [NodeAddress], position: Int, _ workload: Workload, on loop: any EventLoop) {
     (self.addresses, self.position, self.loop) = (addresses, position, loop)
-    requests = workload.requests(to: addresses[position], as: .single)
+    requests = workload.requests(to: addresses[position], as: .operation)
   }
 
   /// Sends the next payment and returns when it is acknowledged.
@@ -69,8 +69,9 @@ struct RetryingClient {
     }
     // Without an answer, the next node gets the same payment.
     let answer = try? await connection?.ask(request, within: Self.attemptLimit)
-    if answer?.closes == true || answer?.status != 200 { close() }
-    guard let answer, ![200, 503, 507].contains(answer.status) else { return answer?.status }
+    let status: Int? = answer.map(BatchForm.operation.status)
+    if answer?.closes == true || status != 200 { close() }
+    guard let answer, ![200, 503, 507].contains(status) else { return status }
     let body = String(decoding: answer.body, as: UTF8.self)
     throw CommandFailure(.refused, "A node refused a payment: \(answer.status) \(body)")
   }

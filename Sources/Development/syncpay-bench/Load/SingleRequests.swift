@@ -67,7 +67,7 @@ struct SingleRequests: Sendable {
   let targets: [NodeAddress]
   let connections: Int
   let workload: Workload
-  var form = BatchForm.single
+  var form = BatchForm.operation
   /// If not nil, the connections read a balance with this consistency instead of paying.
   var consistency: String?
   /// If not nil, each such load makes the same payments.
@@ -134,8 +134,9 @@ struct SingleRequests: Sendable {
       }
       let answer = try? await connection.ask(read ?? payments.next(), within: .seconds(60))
       if answer?.closes != false { open.take()?.close() }
-      counts.add(status: answer?.status)
-      return answer?.status == 200 ? 1 : 0
+      let status: Int? = read == nil ? answer.map(form.status) : answer?.status
+      counts.add(status: status)
+      return status == 200 ? 1 : 0
     }
     open?.close()
     return counts

@@ -14,6 +14,7 @@ struct RunContext: Sendable {
         .text("cpu", cpuModel), .count("cores", sysconf(Int32(_SC_NPROCESSORS_ONLN))),
         .count("memory_bytes", sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE))),
         .text("kernel", kernel),
+        .text("file_system", Files.fileSystemName(ScratchDirectory.usualParent)),
       ],
       run: [
         .text("commit", await SourceCommit.current()), .text("build", BuildMode.current.rawValue),

@@ -8,10 +8,12 @@ struct ScratchDirectory: Sendable {
   let path: String
   private let token: Int
 
+  static var usualParent: String { getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp" }
+
   /// Creates a directory under `parent`; by default in `TMPDIR` or `/var/tmp`, because `/tmp` may
   /// not be on a disk.
   init(in parent: String? = nil) throws(CommandFailure) {
-    let home = parent ?? getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp"
+    let home = parent ?? Self.usualParent
     var template = Array("\(home)/syncpay-bench-XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else {
       throw CommandFailure(
