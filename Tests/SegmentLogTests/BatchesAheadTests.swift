@@ -57,10 +57,12 @@ import Testing
   }
 
   /// If it refused them, its caller would open each alone, with the same results.
-  @Test(arguments: [2, 8, 16])
-  func `it opens all large batches of a valid file`(countMax: Int) {
+  @Test(arguments: [2, 8, 16], [1, 20, 300])
+  func `it opens all batches of a valid file`(countMax: Int, size: Int) {
     var leader = SampleLeader()
-    let batches = (0..<20).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
+    let batches = (0..<70).map {
+      leader.batch([UInt8](repeating: $0, count: 3 * size), count: size)
+    }
     let file = batches.flatMap(\.bytes)
     var ahead = BatchesAhead(countMax: countMax)
     var decompressor = FrameDecompressor()
@@ -70,7 +72,8 @@ import Testing
       let opened = ahead.take(
         batch.header, from: file.span.bytes.extracting(droppingFirst: offset), &decompressor,
         &leaves)
-      #expect(opened?.records == batch.records && opened?.leaves == batch.leaves)
+      #expect(
+        opened?.records == batch.records && opened.map { ahead.leaves(of: $0) } == batch.leaves)
       offset += batch.bytes.count
     }
   }
@@ -88,15 +91,33 @@ import Testing
     }
   }
 
+  @Test func `every changed byte of a tiny batch is found, wherever it is in a group`() throws {
+    var leader = SampleLeader()
+    let batches = (0..<70).map { leader.batch([UInt8](repeating: $0, count: 20), count: 1) }
+    let whole = try Self.file(batches)
+    for byte in 0..<(batches.map(\.bytes.count).min() ?? 0) {
+      let place = byte % batches.count
+      let start = batches[..<place].reduce(SegmentHeader.byteCount) { $0 + $1.bytes.count }
+      var file = whole
+      file[start + byte] ^= 1
+      let walk = try Self.walk(file, aheadCountMax: 16)
+      #expect(walk.records.count == place && walk.fault != nil, "byte \(byte)")
+      #expect(try walk == Self.walk(file, aheadCountMax: 1), "byte \(byte)")
+    }
+  }
+
   /// A changed byte fails the checksum of its frame. These frames are valid.
-  @Test(arguments: 0..<18, [8, 16])
+  @Test(arguments: 0..<18, [(8, 300), (16, 300), (16, 1), (8, 3)])
   func `other records under a batch's hash are refused, wherever it is in a group`(
-    place: Int, countMax: Int
+    place: Int, group: (Int, Int)
   ) throws {
+    let (countMax, size) = group
     var leader = SampleLeader()
     var forger = SampleLeader()
-    let batches = (0..<18).map { leader.batch([UInt8](repeating: $0, count: 900), count: 300) }
-    let other = forger.batch([UInt8](repeating: 99, count: 900), count: 300)
+    let batches = (0..<18).map {
+      leader.batch([UInt8](repeating: $0, count: 3 * size), count: size)
+    }
+    let other = forger.batch([UInt8](repeating: 99, count: 3 * size), count: size)
     let frame = other.bytes.dropFirst(BatchHeader.byteCount)
     let real = batches[place].header
     var forged = ByteWriter(capacity: other.bytes.count)

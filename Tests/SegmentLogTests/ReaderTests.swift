@@ -47,6 +47,38 @@ private final class Flag: Sendable {
     #expect(try reader.batches(from: LogIndex(1), byteLimit: limit - 1).count == 1)
   }
 
+  @Test func `among tiny batches, a damaged header never leads to another batch`() throws {
+    var leader = SampleLeader()
+    let batches = leader.batches(90)
+    let system = try MemoryFileSystem.log(batches)
+    let store = try MemoryStore.open(system, directory: directory, clusterID: cluster) { _ in }
+    let whole = try #require(system.bytes(system.path(1)))
+    let start = batches[..<20].reduce(SegmentHeader.byteCount) { $0 + $1.bytes.count }
+    var passedCount = 0
+    for byte in 0..<BatchHeader.byteCount {
+      var file = whole
+      file[start + byte] ^= 0x40
+      system.put(system.path(1), file)
+      let reader = LogReader(system, directory: directory, positions: store.positions)
+      let (damaged, later) = (batches[20].header, batches[60].header)
+      #expect(throws: LogError.self) { try reader.header(containing: damaged.firstSequence) }
+      #expect(throws: LogError.self) { try reader.batches(from: damaged.index, byteLimit: 1) }
+      let error = logError {
+        let found = try reader.header(containing: later.firstSequence)
+        let read = try reader.batches(from: later.index, byteLimit: 1)
+        #expect(found == later && read.map(\.header) == [later])
+        passedCount += 1
+      }
+      if case .damaged(_, let offset, _, _, _)? = error {
+        #expect(offset == UInt64(start))
+      } else {
+        #expect(error == nil)
+      }
+    }
+    // Only the few fields that lead to the next header matter on the way.
+    #expect((BatchHeader.byteCount - 40..<BatchHeader.byteCount).contains(passedCount))
+  }
+
   /// Metrics ask for them at each scrape, and a log has thousands of segments.
   @Test func `the lengths of sealed segments are known without reading them`() throws {
     var leader = SampleLeader()

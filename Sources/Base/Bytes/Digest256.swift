@@ -3,7 +3,7 @@ internal import CSHA256
 /// A SHA-256 digest (FIPS 180-4): 32 bytes, stored as four words in memory order.
 public struct Digest256: Hashable, Sendable {
   /// Length in bytes.
-  public static let byteCount = 32
+  @inlinable public static var byteCount: Int { 32 }
   /// Thirty-two zero bytes: the start of the hash chain.
   public static let zero = Digest256(words: (0, 0, 0, 0))
 
@@ -17,7 +17,7 @@ public struct Digest256: Hashable, Sendable {
   /// Reads a digest at `offset` of `bytes`.
   ///
   /// Precondition: 32 bytes are available there.
-  public init(at offset: Int, in bytes: borrowing RawSpan) {
+  @inlinable public init(at offset: Int, in bytes: borrowing RawSpan) {
     precondition(offset >= 0 && offset + Self.byteCount <= bytes.byteCount)
     word0 = bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
     word1 = bytes.unsafeLoadUnaligned(fromByteOffset: offset + 8, as: UInt64.self)

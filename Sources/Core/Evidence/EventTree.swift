@@ -68,6 +68,15 @@ package enum EventLeaf {
     let end = offset + headerByteCount + Int(header & lengthMask)
     return end <= records.byteCount ? offset..<end : nil
   }
+
+  /// The number of leaves in `records`; nil if the last one is incomplete.
+  package static func count(in records: borrowing RawSpan) -> Int? {
+    var (offset, count): (Int, Int) = (0, 0)
+    while let leaf = range(at: offset, in: records) {
+      (offset, count) = (leaf.upperBound, count + 1)
+    }
+    return offset == records.byteCount ? count : nil
+  }
 }
 
 /// The leaf hashes of one batch's records.

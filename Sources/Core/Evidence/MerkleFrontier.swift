@@ -68,6 +68,10 @@ package struct MerkleFrontier: Hashable, Sendable {
 extension MerkleFrontier {
   /// Adds leaves by their hashes. Appends the hashes of the tiles that they complete to `tiles`.
   package mutating func append(_ leaves: [Digest256], tiles: inout [Digest256]) {
+    guard leaves.count > 2 else {
+      for leaf in leaves { if let tile = append(leaf) { tiles.append(tile) } }
+      return
+    }
     append(leaves) { height, nodes in if height == MerkleTile.height { tiles += nodes } }
   }
 

@@ -45,9 +45,14 @@ extension LogSurvey {
   func open(
     _ place: BatchPlace, with opener: inout BatchOpener, into records: inout [UInt8]
   ) -> BatchHeader? {
-    guard let header = header(of: place), header.hash == place.hash else { return nil }
+    let file: MappedBytes = segments[place.segment].bytes
+    // The survey has checked the header. If a field has changed since, the hash will not match.
+    let found = file.withBytes(needing: place.offset..<place.offset + BatchHeader.byteCount) {
+      BatchHeader.decodeUnchecked(at: place.offset, in: $0)
+    }
+    guard let header = found, header.hash == place.hash else { return nil }
     let range = place.offset..<place.offset + header.batchByteCount
-    return segments[place.segment].bytes.withBytes(needing: range) { span in
+    return file.withBytes(needing: range) { span in
       let batch = span.extracting(droppingFirst: place.offset)
       do throws(BatchError) {
         try opener.openRecords(header, batch: batch, into: &records)

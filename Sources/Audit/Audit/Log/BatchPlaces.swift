@@ -41,9 +41,10 @@ struct BatchPlaces: Sendable {
     func read() -> [BatchPlace] {
       segment.bytes.withBytes(needing: bytes) { span in
         var places: [BatchPlace] = []
-        var offset = bytes.lowerBound
+        var (offset, headers) = (bytes.lowerBound, AdjacentHeaders())
         while offset < bytes.upperBound,
-          let header = try? BatchHeader.decode(at: offset, in: span),
+          let header = try? headers.decode(
+            at: offset, in: span.extracting(first: bytes.upperBound)),
           places.last.map({ $0.hash == header.previousHash }) ?? true
         {
           places.append(BatchPlace(header, segment: last.segment, offset: offset))

@@ -230,10 +230,11 @@ package struct LogSurvey: Sendable {
       }
       return offset
     }
+    var headers: AdjacentHeaders = AdjacentHeaders()
     while offset < bytes.byteCount {
       part.extend(to: offset, of: segment)
       let header: BatchHeader
-      do { header = try BatchHeader.decode(at: offset, in: bytes) } catch {
+      do { header = try headers.decode(at: offset, in: bytes) } catch {
         guard !error.isOfNewerVersion else {
           throw .damaged(
             segment: segment.id, offset: UInt64(offset), index: lastIndex.next,

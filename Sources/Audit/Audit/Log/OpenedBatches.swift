@@ -22,7 +22,7 @@ final class OpenedBatches {
     index = max(first, log.firstIndex)
   }
 
-  /// The next batch and the length of its records; nil after the last one.
+  /// The next batch and its size in memory; nil after the last one.
   func next() -> (element: OpenedBatch, byteCount: Int)? {
     guard index <= last else { return nil }
     let place = log.place(index)
@@ -30,6 +30,9 @@ final class OpenedBatches {
     var records: [UInt8] = []
     let header = place.flatMap { log.open($0, with: &opener, into: &records) }
     defer { index = index.next }
-    return (OpenedBatch(index: index, header: header, records: records), records.count)
+    return (
+      OpenedBatch(index: index, header: header, records: records),
+      BatchHeader.byteCount + records.count
+    )
   }
 }

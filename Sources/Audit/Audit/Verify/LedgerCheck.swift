@@ -188,7 +188,7 @@ struct LedgerCheck: ~Copyable {
     var part = ReadPart()
     for (segment, last) in applied {
       if segment === applied.last?.segment { collectKeys(of: segment) }
-      var iterator = SegmentIterator(segment)
+      var iterator = SegmentIterator(segment, aheadCountMax: BatchOpener.aheadCountPreferred)
       while iterator.summary.lastIndex < last, let header = try iterator.next() {
         part.extend(to: Int(iterator.summary.byteCount), of: segment)
         do throws(LedgerError) {

@@ -53,6 +53,8 @@ final class SegmentChecker {
   private var iterator: SegmentIterator
   private var part = ReadPart()
   private var tree: EventTree?
+  /// The leaves that `tree` still lacks. Those of small batches are hashed together.
+  private var pendingLeaves: [Digest256] = []
 
   /// - `before`: the Merkle tree before the segment's first event; nil if unknown.
   /// - `marking`: the batches that checkpoints cover.
@@ -82,19 +84,27 @@ final class SegmentChecker {
       check.fault = LogFault(error, directory: directory)
       if check.fault == nil { check.failure = error }
     }
+    addPendingLeaves()
     (check.summary, check.tail, check.tree) = (iterator.summary, iterator.tail, tree?.segment)
     check.segment.bytes.putAside()
     return nil
   }
 
+  private func addPendingLeaves() {
+    tree?.append(pendingLeaves)
+    pendingLeaves.removeAll(keepingCapacity: true)
+  }
+
   private func note(_ header: BatchHeader, at offset: Int) {
     let segment = check.segment
     part.extend(to: offset + header.batchByteCount, of: segment)
-    tree?.append(iterator.leaves)
+    pendingLeaves += iterator.leaves
+    if pendingLeaves.count >= 512 { addPendingLeaves() }
     if check.firstTerm == nil { check.firstTerm = header.term }
     check.places.append(
       BatchPlace(header, segment: 0, offset: offset), byteCount: header.batchByteCount, in: segment)
     if marking.contains(header.index) {
+      addPendingLeaves()
       check.marks[header.index] = CheckpointMark(
         hash: header.hash, lastSequence: header.lastSequence, root: tree?.frontier.root)
     }

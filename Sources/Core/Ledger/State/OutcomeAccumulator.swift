@@ -96,8 +96,8 @@ struct OutcomeAccumulator {
     after previous: Digest256, batchHash: Digest256, firstSequence: EventSequence, count: UInt64
   ) -> Digest256 {
     var hasher = Digest256Hasher()
-    let tag = Array("syncpay ledger 2".utf8)
-    hasher.update(tag.span.bytes)
+    let tag: StaticString = "syncpay ledger 2"
+    hasher.update(UnsafeRawBufferPointer(start: tag.utf8Start, count: tag.utf8CodeUnitCount))
     hasher.update(previous)
     hasher.update(batchHash)
     for word in [firstSequence.rawValue, count, first, second] {

@@ -183,6 +183,11 @@ package struct BatchOpener: ~Copyable {
       throw .trailingBytes(byteCount: bytes.count - header.batchByteCount)
     }
     try decode(header, batch: bytes.span.bytes)
+    return lastBatch(header, bytes: bytes)
+  }
+
+  /// The batch of the last ``decode(_:batch:)``, which has these bytes.
+  func lastBatch(_ header: BatchHeader, bytes: [UInt8]) -> Batch {
     var records: [UInt8] = []
     copyRecords(into: &records)
     return Batch(header: header, bytes: bytes, records: records, leaves: leaves)
@@ -215,7 +220,10 @@ package struct BatchOpener: ~Copyable {
   }
 
   /// The leaf hashes of the last batch that was verified.
-  var leaves: [Digest256] { taken?.leaves ?? verifiedLeaves.hashes }
+  var leaves: [Digest256] {
+    guard let taken else { return verifiedLeaves.hashes }
+    return ahead.leaves(of: taken)
+  }
 
   /// Copies the records of the last ``decode(_:batch:)``. Does not allocate if `records`
   /// has enough capacity.

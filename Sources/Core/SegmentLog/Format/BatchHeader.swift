@@ -58,43 +58,44 @@ package struct BatchFields: Sendable, Hashable {
   }
 }
 
-/// The fields of the batch header in order (`Formats.md`, "SPBH").
+/// The fields of the batch header in order (`Formats.md`, "SPBH"). They are computed properties, so
+/// that the compiler turns their offsets into constants.
 private enum Field {
-  static let version = HeaderField<UInt16>.first
-  static let flags = version.then(UInt16.self)
-  static let index = flags.then(LogIndex.self)
-  static let term = index.then(Term.self)
-  static let firstSequence = term.then(EventSequence.self)
-  static let count = firstSequence.then(UInt32.self)
-  static let recordsByteCount = count.then(UInt32.self)
-  static let commit = recordsByteCount.then(LogIndex.self)
-  static let node = commit.then(UInt16.self)
-  static let status = node.then(UInt8.self)
-  static let reference = status.then(UInt8.self)
-  static let epoch = reference.then(UInt32.self)
-  static let raw = epoch.then(Int64.self)
-  static let correction = raw.then(Int64.self)
-  static let bound = correction.then(Int64.self)
-  static let hybrid = bound.then(HybridTimestamp.self)
-  static let correctedMin = hybrid.then(Int64.self)
-  static let correctedMax = correctedMin.then(Int64.self)
-  static let hybridMax = correctedMax.then(HybridTimestamp.self)
-  static let closed = hybridMax.then(HybridTimestamp.self)
-  static let reserved = closed.then(UInt64.self)
-  static let previousHash = reserved.then(Digest256.self)
-  static let hash = previousHash.then(Digest256.self)
-  static let frameByteCount = hash.then(UInt32.self)
-  static let check = frameByteCount.then(UInt64.self)
+  static var version: HeaderField<UInt16> { .first }
+  static var flags: HeaderField<UInt16> { version.then(UInt16.self) }
+  static var index: HeaderField<LogIndex> { flags.then(LogIndex.self) }
+  static var term: HeaderField<Term> { index.then(Term.self) }
+  static var firstSequence: HeaderField<EventSequence> { term.then(EventSequence.self) }
+  static var count: HeaderField<UInt32> { firstSequence.then(UInt32.self) }
+  static var recordsByteCount: HeaderField<UInt32> { count.then(UInt32.self) }
+  static var commit: HeaderField<LogIndex> { recordsByteCount.then(LogIndex.self) }
+  static var node: HeaderField<UInt16> { commit.then(UInt16.self) }
+  static var status: HeaderField<UInt8> { node.then(UInt8.self) }
+  static var reference: HeaderField<UInt8> { status.then(UInt8.self) }
+  static var epoch: HeaderField<UInt32> { reference.then(UInt32.self) }
+  static var raw: HeaderField<Int64> { epoch.then(Int64.self) }
+  static var correction: HeaderField<Int64> { raw.then(Int64.self) }
+  static var bound: HeaderField<Int64> { correction.then(Int64.self) }
+  static var hybrid: HeaderField<HybridTimestamp> { bound.then(HybridTimestamp.self) }
+  static var correctedMin: HeaderField<Int64> { hybrid.then(Int64.self) }
+  static var correctedMax: HeaderField<Int64> { correctedMin.then(Int64.self) }
+  static var hybridMax: HeaderField<HybridTimestamp> { correctedMax.then(HybridTimestamp.self) }
+  static var closed: HeaderField<HybridTimestamp> { hybridMax.then(HybridTimestamp.self) }
+  static var reserved: HeaderField<UInt64> { closed.then(UInt64.self) }
+  static var previousHash: HeaderField<Digest256> { reserved.then(Digest256.self) }
+  static var hash: HeaderField<Digest256> { previousHash.then(Digest256.self) }
+  static var frameByteCount: HeaderField<UInt32> { hash.then(UInt32.self) }
+  static var check: HeaderField<UInt64> { frameByteCount.then(UInt64.self) }
 }
 
 /// The header frame before the records of a batch (`Formats.md`, "SPBH").
 package struct BatchHeader: Sendable, Hashable {
   /// Length of the whole skippable frame in bytes.
-  package static let byteCount = Field.check.end
+  package static var byteCount: Int { Field.check.end }
   /// The header bytes covered by the chained hash: from the tag to the previous hash.
   static let hashedRange = SegmentFormat.framePrefixByteCount..<Field.previousHash.end
   /// The bytes covered by the check.
-  private static let checkedRange = SegmentFormat.framePrefixByteCount..<Field.check.offset
+  static let checkedRange = SegmentFormat.framePrefixByteCount..<Field.check.offset
   private static let flagStartsSegment: UInt16 = 1
   private static let flagChangesMembers: UInt16 = 2
 
@@ -218,15 +219,41 @@ extension BatchHeader {
       throw .truncated(byteCount: max(0, bytes.byteCount - offset), expected: byteCount)
     }
     let header = bytes.extracting(offset..<offset + byteCount)
-    guard header.littleEndian(at: 0) == SegmentFormat.skippableMagic,
-      header.littleEndian(at: 4, as: UInt32.self) == UInt32(byteCount - 8),
-      header.littleEndian(at: 8) == FrameTag.batchHeader
-    else { throw .notABatch }
+    guard hasPrefix(header) else { throw .notABatch }
     guard Digest256Hasher.digest(header.extracting(checkedRange)).check == header[Field.check]
     else { throw .checkMismatch }
     let version = header[Field.version]
     guard version == SegmentFormat.version else { throw .unsupportedVersion(version) }
     return try decodeChecked(header)
+  }
+
+  private static func hasPrefix(_ header: borrowing RawSpan) -> Bool {
+    header.littleEndian(at: 0) == SegmentFormat.skippableMagic
+      && header.littleEndian(at: 4, as: UInt32.self) == UInt32(byteCount - 8)
+      && header.littleEndian(at: 8) == FrameTag.batchHeader
+  }
+
+  /// The few fields of a header that lead to the next one. None of them is verified.
+  struct Outline {
+    let index, sequenceAfter, check: UInt64
+    let batchByteCount: Int
+
+    /// Returns nil unless a whole header of this version seems to begin at `offset`.
+    init?(at offset: Int, in bytes: borrowing RawSpan) {
+      guard offset >= 0, bytes.byteCount - offset >= byteCount else { return nil }
+      let header: RawSpan = bytes.extracting(offset..<offset + byteCount)
+      guard hasPrefix(header), header[Field.version] == SegmentFormat.version else { return nil }
+      (index, check) = (header[Field.index].rawValue, header[Field.check])
+      sequenceAfter = header[Field.firstSequence].rawValue &+ UInt64(header[Field.count])
+      batchByteCount = byteCount + Int(header[Field.frameByteCount])
+    }
+  }
+
+  /// Reads the header at `offset` and verifies its limits, but not its check. The caller must
+  /// verify the check, or open the batch and compare its hash with a known one.
+  package static func decodeUnchecked(at offset: Int, in bytes: borrowing RawSpan) -> BatchHeader? {
+    guard Outline(at: offset, in: bytes) != nil else { return nil }
+    return try? decodeChecked(bytes.extracting(offset..<offset + byteCount))
   }
 
   /// The length of the records that the header at `offset` states, bytes; nil if the bytes end too

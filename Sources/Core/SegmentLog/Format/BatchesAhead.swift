@@ -7,20 +7,41 @@ import Evidence
 /// instructions hash the messages of eight or sixteen batches at once. That is about three times as
 /// fast as one after the other with SHA instructions, and gains more without them.
 ///
+/// Small batches have too few records to fill the lanes, so all records of their group are hashed
+/// together too.
+///
+/// The headers that it reads ahead are not checked here: a batch is only returned to a caller that
+/// has the same header.
 /// It keeps only valid batches. Its caller opens any other batch alone, and so finds the fault.
 struct BatchesAhead {
-  /// A batch whose hash is verified.
-  struct Opened {
+  /// A batch whose hash is verified. It is a class, because its header is expensive to copy.
+  final class Opened: Sendable {
     let header: BatchHeader
     let records: [UInt8]
-    let leaves: [Digest256]
+    /// Its part of the leaf hashes of its group.
+    fileprivate let leafRange: Range<Int>
     /// Where its bytes were. Another copy of the batch may be damaged.
     fileprivate let address: Int
+
+    /// Decompresses the batch with which `bytes` begin; nil if its frame is invalid.
+    fileprivate init?(
+      _ header: BatchHeader, _ bytes: borrowing RawSpan, firstLeaf: Int,
+      _ decompressor: inout FrameDecompressor
+    ) {
+      guard header.batchByteCount <= bytes.byteCount,
+        decompressor.decompress(
+          bytes.extracting(BatchHeader.byteCount..<header.batchByteCount),
+          byteCount: header.recordsByteCount)
+      else { return nil }
+      (self.header, records) = (header, Array(decompressor.output))
+      (leafRange, address) = (firstLeaf..<firstLeaf + header.count, BatchesAhead.address(of: bytes))
+    }
   }
 
-  /// Fewest events of a batch with which a group begins. Smaller ones gain less than it costs to
-  /// copy their records.
+  /// Batches with fewer events count as small.
   static let eventCountMin = 128
+  /// A group of small batches ends at so many batches, or bytes of records.
+  private static let smallGroupMax: (count: Int, byteCount: Int) = (64, 128 << 10)
   /// No batch joins a group that has so many bytes of records and leaf hashes.
   private static let byteCountMax = 12 << 20
 
@@ -28,8 +49,11 @@ struct BatchesAhead {
   private var ready: ArraySlice<Opened> = []
   /// The leaf hashes of all batches of the group.
   private var groupLeaves: [Digest256] = []
+  /// The records of all batches of a group of small ones.
+  private var groupRecords: [UInt8] = []
+  private var messages: HeaderMessages = HeaderMessages()
 
-  /// `countMax`: most batches of a group; with 1 no batch is opened here.
+  /// `countMax`: most large batches of a group; with 1 no batch is opened here.
   init(countMax: Int) {
     precondition((1...[Digest256Hasher].countMax).contains(countMax), "a group cannot be so large")
     self.countMax = countMax
@@ -41,14 +65,26 @@ struct BatchesAhead {
     _ leaves: inout EventLeaves
   ) -> Opened? {
     guard countMax > 1 else { return nil }
-    if ready.first?.address != Self.address(of: bytes) || ready.first?.header != header {
+    if !isNext(header, bytes) {
       ready = []
-      if header.count >= Self.eventCountMin { openGroup(bytes, &decompressor, &leaves) }
+      if header.count >= Self.eventCountMin {
+        openGroup(bytes, &decompressor, &leaves)
+      } else {
+        openSmallGroup(bytes, &decompressor, &leaves)
+      }
+      guard isNext(header, bytes) else { return nil }
     }
-    guard ready.first?.header == header else { return nil }
     // The thread may apply the whole group before it hashes again.
     [Digest256Hasher].keepWarm()
     return ready.popFirst()
+  }
+
+  /// The leaf hashes of the batch that was taken last.
+  func leaves(of batch: Opened) -> [Digest256] { Array(groupLeaves[batch.leafRange]) }
+
+  private func isNext(_ header: BatchHeader, _ bytes: borrowing RawSpan) -> Bool {
+    guard let next = ready.first else { return false }
+    return next.address == Self.address(of: bytes) && next.header == header
   }
 
   /// Opens the batches with which `bytes` begin, up to the first that is not valid.
@@ -62,26 +98,54 @@ struct BatchesAhead {
     var (offset, byteCount) = (0, 0)
     var noList: Digest256Hasher?
     while group.count < countMax, byteCount < Self.byteCountMax,
-      let header = try? BatchHeader.decode(at: offset, in: bytes),
-      header.batchByteCount <= bytes.byteCount - offset
+      let header = BatchHeader.decodeUnchecked(at: offset, in: bytes)
     {
-      let batch = bytes.extracting(offset..<offset + header.batchByteCount)
-      let frame = batch.extracting(droppingFirst: BatchHeader.byteCount)
-      guard decompressor.decompress(frame, byteCount: header.recordsByteCount),
+      let batch = bytes.extracting(droppingFirst: offset)
+      guard let opened = Opened(header, batch, firstLeaf: groupLeaves.count, &decompressor),
         leaves.hash(decompressor.output.bytes, count: header.count, into: &noList)
       else { break }
       groupLeaves += leaves.hashes
       ends.append(groupLeaves.count)
-      group.append(
-        Opened(
-          header: header, records: Array(decompressor.output), leaves: leaves.hashes,
-          address: Self.address(of: batch)))
+      group.append(opened)
       hashers.append(Digest256Hasher(batchHeader: batch))
       offset += header.batchByteCount
       byteCount += header.recordsByteCount + header.count * Digest256.byteCount
     }
     hashers.update(groupLeaves, ends: ends)
     ready = group.prefix(zip(group, hashers).prefix { $0.header.hash == $1.finalize() }.count)
+  }
+
+  /// The same for small batches. The group also ends before a large one.
+  private mutating func openSmallGroup(
+    _ bytes: borrowing RawSpan, _ decompressor: inout FrameDecompressor, _ leaves: inout EventLeaves
+  ) {
+    groupRecords.removeAll(keepingCapacity: true)
+    var group: [Opened] = []
+    group.reserveCapacity(Self.smallGroupMax.count)
+    var (offset, eventCount): (Int, Int) = (0, 0)
+    while group.count < Self.smallGroupMax.count, groupRecords.count < Self.smallGroupMax.byteCount,
+      let header = BatchHeader.decodeUnchecked(at: offset, in: bytes),
+      header.count < Self.eventCountMin,
+      let opened = Opened(
+        header, bytes.extracting(droppingFirst: offset), firstLeaf: eventCount, &decompressor),
+      EventLeaf.count(in: decompressor.output.bytes) == header.count
+    {
+      groupRecords.append(contentsOf: decompressor.output)
+      group.append(opened)
+      (offset, eventCount) = (offset + header.batchByteCount, eventCount + header.count)
+    }
+    var noList: Digest256Hasher?
+    guard groupRecords.withUnsafeBytes({ leaves.hash($0.bytes, count: eventCount, into: &noList) })
+    else { preconditionFailure("each batch of the group consists of whole records") }
+    (groupLeaves, offset) = (leaves.hashes, 0)
+    for batch in group {
+      messages.append(
+        BatchHeader.hashedRange, of: bytes.extracting(droppingFirst: offset),
+        leaves: groupLeaves[batch.leafRange])
+      offset += batch.header.batchByteCount
+    }
+    let hashes: [Digest256] = messages.takeDigests()
+    ready = group.prefix(group.indices.first { group[$0].header.hash != hashes[$0] } ?? group.count)
   }
 
   private static func address(of bytes: borrowing RawSpan) -> Int {

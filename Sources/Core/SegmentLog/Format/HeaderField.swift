@@ -83,9 +83,9 @@ extension ClusterID: HeaderValue {
 }
 
 extension HybridTimestamp: HeaderValue {
-  private static let wallField = HeaderField<Int64>(offset: 0)
-  private static let logicalField = wallField.then(UInt32.self)
-  private static let eraField = logicalField.then(UInt32.self)
+  private static var wallField: HeaderField<Int64> { HeaderField(offset: 0) }
+  private static var logicalField: HeaderField<UInt32> { wallField.then(UInt32.self) }
+  private static var eraField: HeaderField<UInt32> { logicalField.then(UInt32.self) }
   static var byteCount: Int { eraField.end }
 
   init(at offset: Int, in bytes: borrowing RawSpan) {

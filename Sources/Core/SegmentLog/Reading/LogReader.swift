@@ -46,8 +46,8 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   package func batches(
     from index: LogIndex, byteLimit: Int, through last: LogIndex? = nil
   ) throws(LogError) -> [Batch] {
-    var opener = BatchOpener()
-    return try reading { () throws(LogError) in
+    try reading { () throws(LogError) in
+      var opener = BatchOpener(aheadCountMax: BatchOpener.aheadCountPreferred)
       var run = BatchRun(next: index, byteLimit: byteLimit, last: last)
       while !run.isFull {
         let next = run.next
@@ -101,6 +101,15 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
     else { return nil }
     var window = ReadWindow(
       file: try file(of: place), end: place.next ?? place.end, stepByteCount: stepByteCountMax)
+    let guess: UInt64 = try window.skipBatches(from: place.offset) {
+      $0.sequenceAfter > sequence.rawValue ? nil : sequence.rawValue - $0.sequenceAfter
+    }
+    if guess < place.end, let header = try? header(at: guess, place, &window),
+      header.firstSequence <= sequence, sequence <= header.lastSequence
+    {
+      return (header, guess, place, window)
+    }
+    // A header on the way is damaged. Checking each one finds it.
     var offset = place.offset
     while offset < place.end {
       let header = try header(at: offset, place, &window)
@@ -158,38 +167,55 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
     var window = ReadWindow(
       file: try file(of: place), end: place.end,
       stepByteCount: min(Self.readByteCount, max(Self.searchByteCount, run.byteLimit)))
-    var offset = place.offset
+    let first: UInt64 = run.next.rawValue
+    var offset: UInt64 = try window.skipBatches(from: place.offset) {
+      $0.index >= first ? nil : first - $0.index
+    }
+    if offset >= place.end || (try? header(at: offset, place, &window))?.index != run.next {
+      offset = place.offset
+    }
     while offset < place.end, !run.isFull {
-      let header = try header(at: offset, place, &window)
+      let header = try header(at: offset, place, &window, isOneOfMany: true)
       if header.index >= run.next {
         guard run.takes(header) else {
           run.isFull = true
           return
         }
-        try run.append(batch(header, at: offset, place, &window, &opener), place, offset)
+        let room: Int = header.index == run.last ? 0 : run.byteLimit - run.byteCount
+        try run.append(
+          batch(header, at: offset, place, &window, &opener, aheadByteCount: room), place, offset)
       }
       offset += UInt64(header.batchByteCount)
     }
   }
 
   private func header(
-    at offset: UInt64, _ place: LogPositions.Place, _ window: inout ReadWindow<FS.File>
+    at offset: UInt64, _ place: LogPositions.Place, _ window: inout ReadWindow<FS.File>,
+    isOneOfMany: Bool = false
   ) throws(LogError) -> BatchHeader {
     let range = try window.load(offset, count: BatchHeader.byteCount)
+    let bytes: [UInt8] = window.bytes
     do {
-      return try BatchHeader.decode(at: range.lowerBound, in: window.bytes.span.bytes)
+      guard isOneOfMany else {
+        return try BatchHeader.decode(at: range.lowerBound, in: bytes.span.bytes)
+      }
+      return try window.headers.decode(at: range.lowerBound, in: bytes.span.bytes)
     } catch {
       throw damaged(place, offset, .zero, error)
     }
   }
 
+  /// Opens a batch. The opener may open further ones within `aheadByteCount` of its start.
   private func batch(
     _ header: BatchHeader, at offset: UInt64, _ place: LogPositions.Place,
-    _ window: inout ReadWindow<FS.File>, _ opener: inout BatchOpener
+    _ window: inout ReadWindow<FS.File>, _ opener: inout BatchOpener, aheadByteCount: Int = 0
   ) throws(LogError) -> Batch {
     let range = try window.load(offset, count: header.batchByteCount)
+    let bytes: [UInt8] = window.bytes
+    let rest: RawSpan = bytes.span.bytes.extracting(droppingFirst: range.lowerBound)
     do {
-      return try opener.open(Array(window.bytes[range]))
+      try opener.decode(header, batch: rest.extracting(first: max(range.count, aheadByteCount)))
+      return opener.lastBatch(header, bytes: Array(bytes[range]))
     } catch {
       throw damaged(place, offset, header.index, error)
     }
@@ -257,29 +283,5 @@ private struct BatchRun {
     byteCount += batch.bytes.count
     next = next.next
     isFull = byteCount >= byteLimit || last.map { next > $0 } ?? false
-  }
-}
-
-/// A section of a file in memory. It moves forward to the requested bytes.
-struct ReadWindow<File: LogFile> {
-  let file: File
-  /// Offset up to which it reads more than is requested.
-  let end: UInt64
-  /// Bytes read in one step, unless more are requested.
-  var stepByteCount: Int
-  var start: UInt64 = 0
-  var bytes: [UInt8] = []
-
-  /// Makes `count` bytes at `offset` available and returns their range in `bytes`.
-  mutating func load(_ offset: UInt64, count: Int) throws(LogError) -> Range<Int> {
-    precondition(count <= SegmentFormat.batchByteCountMax)
-    if offset < start || offset + UInt64(count) > start + UInt64(bytes.count) {
-      let left = end > offset ? end - offset : 0
-      let size = max(count, Int(min(left, UInt64(stepByteCount))))
-      bytes = try files { () throws(FileError) in try file.read(at: offset, count: size) }
-      start = offset
-    }
-    let place = Int(offset - start)
-    return place..<min(place + count, bytes.count)
   }
 }

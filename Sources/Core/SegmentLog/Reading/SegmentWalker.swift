@@ -32,6 +32,7 @@ struct SegmentWalker: ~Copyable {
   /// The summary of the batches read so far.
   private(set) var summary: SegmentSummary
   private var opener: BatchOpener
+  private var headers: AdjacentHeaders = AdjacentHeaders()
   private let reading: RecordReading
 
   /// Creates a walker that begins after the batches of `summary`.
@@ -78,7 +79,7 @@ struct SegmentWalker: ~Copyable {
   ) throws(Damage) -> BatchHeader {
     let header: BatchHeader
     do {
-      header = try BatchHeader.decode(at: start, in: bytes)
+      header = try headers.decode(at: start, in: bytes)
     } catch {
       throw Damage(error)
     }

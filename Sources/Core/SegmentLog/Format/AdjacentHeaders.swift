@@ -1,0 +1,79 @@
+import Bytes
+
+/// Reads the batch headers of one file in order, and computes their checks together.
+///
+/// In a log of single payments, the headers are longer than the records. Vector instructions hash
+/// eight or sixteen of them at once. The results and errors are those of
+/// ``BatchHeader/decode(at:in:)``.
+package struct AdjacentHeaders {
+  /// The maximum number of headers that are checked together.
+  private static let countMax: Int = 64
+  /// Headers that begin further ahead are left for later, so that no distant page is touched.
+  private static let distanceMax: Int = 64 << 10
+
+  /// The offset of the next header.
+  private var next: Int = 0
+  /// The number of headers from `next` on whose checks are right.
+  private var checkedCount: Int = 0
+  private var messages: HeaderMessages = HeaderMessages()
+
+  package init() {}
+
+  /// Returns the verified header at `offset`. The bytes must not change between two calls.
+  package mutating func decode(at offset: Int, in bytes: borrowing RawSpan) throws(BatchError)
+    -> BatchHeader
+  {
+    if offset != next || checkedCount == 0 { checkGroup(at: offset, in: bytes) }
+    guard checkedCount > 0, let header = BatchHeader.decodeUnchecked(at: offset, in: bytes) else {
+      return try BatchHeader.decode(at: offset, in: bytes)
+    }
+    (next, checkedCount) = (offset + header.batchByteCount, checkedCount - 1)
+    return header
+  }
+
+  private mutating func checkGroup(at start: Int, in bytes: borrowing RawSpan) {
+    var checks: [UInt64] = []
+    checks.reserveCapacity(Self.countMax)
+    var offset: Int = start
+    while checks.count < Self.countMax, offset - start < Self.distanceMax,
+      let outline = BatchHeader.Outline(at: offset, in: bytes)
+    {
+      messages.append(BatchHeader.checkedRange, of: bytes.extracting(droppingFirst: offset))
+      checks.append(outline.check)
+      offset += outline.batchByteCount
+    }
+    let digests: [Digest256] = messages.takeDigests()
+    next = start
+    checkedCount = checks.indices.first { digests[$0].check != checks[$0] } ?? checks.count
+  }
+}
+
+/// Collects messages that begin with the tag of a batch header, and hashes them together.
+struct HeaderMessages {
+  /// The hash function puts one common byte before all messages, so the tag's first is left out.
+  private static let prefix: UInt8 = UInt8(truncatingIfNeeded: FrameTag.batchHeader)
+
+  private var bytes: [UInt8] = []
+  private var ends: [UInt32] = []
+
+  /// Adds the message that consists of a range of a header, followed by `leaves`.
+  mutating func append(
+    _ range: Range<Int>, of header: borrowing RawSpan, leaves: ArraySlice<Digest256>? = nil
+  ) {
+    assert(header.littleEndian(at: range.lowerBound) == Self.prefix)
+    header.extracting(range.dropFirst()).withUnsafeBytes { bytes.append(contentsOf: $0) }
+    leaves?.withUnsafeBytes { bytes.append(contentsOf: $0) }
+    ends.append(UInt32(bytes.count))
+  }
+
+  /// Returns the digest of each message, and removes the messages.
+  mutating func takeDigests() -> [Digest256] {
+    var noList: Digest256Hasher?
+    let digests: [Digest256] = bytes.withUnsafeBytes {
+      [Digest256](hashing: $0.bytes, ends: ends, prefix: Self.prefix, into: &noList)
+    }
+    bytes.removeAll(keepingCapacity: true)
+    ends.removeAll(keepingCapacity: true)
+    return digests
+  }
+}
