@@ -171,10 +171,10 @@ class Cluster:
         found = (self.directory / f"node{n}" / folder).glob("*")
         return sorted(path for path in found if path.suffix != ".partial")
 
-    def ask(self, path, n=0):
-        """The answer; None while the node does not listen."""
+    def ask(self, path, n=0, waits=True):
+        """The response; None while the node does not listen. `waits`: for the node's index."""
         with contextlib.suppress(httpx.TransportError), self.http(n) as http:
-            return http.get(path)
+            return http.get(path) if waits else http.request("GET", path)
 
     def metric(self, name, n=0):
         found = re.search(rf"^syncpay_{name} (\S+)", self.ask("/metrics", n).text, re.MULTILINE)

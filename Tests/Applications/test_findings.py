@@ -22,7 +22,7 @@ def test_an_index_that_meets_damage_names_the_segment_to_the_operator_alone(star
     (cluster.directory / "node0/index/books.sqlite").unlink()
     eventually(lambda: "the index does not go on" in cluster.said())
     assert f"reason=segment {segment.name} is damaged or missing [" in cluster.said()
-    answer = cluster.http().request("GET", "/v1/periods").json()
+    answer = cluster.ask("/v1/periods", waits=False).json()
     assert answer["code"] == "index_building" and segment.name not in answer["error"]
     assert "does not go on: its log says why" in answer["error"]
 

@@ -133,7 +133,7 @@ def test_below_the_reserve_it_serves_what_it_has_and_does_not_grow(start):
     books.check()
     shutil.rmtree(books.folder)
     eventually(lambda: "disk is full" in cluster.said())
-    assert cluster.http().request("GET", "/v1/periods").json()["code"] == "index_building"
+    assert cluster.ask("/v1/periods", waits=False).json()["code"] == "index_building"
     assert sum(path.stat().st_size for path in books.folder.iterdir()) == 0
 
 
@@ -147,7 +147,8 @@ def test_an_index_that_is_ahead_of_the_ledger_gives_no_partial_page(start):
     for n in range(3):
         cluster.kill(n)
     cluster.start(0)
-    page = eventually(lambda: cluster.ask("/v1/movements?account=bank&consistency=local")).json()
+    path = "/v1/movements?account=bank&consistency=local"
+    page = eventually(lambda: cluster.ask(path, waits=False)).json()
     assert "code" in page or Decimal(page["closing"]) == -7 * len(page["movements"])
     cluster.start(1)
     books.check()
