@@ -123,10 +123,18 @@ def floor(fields): return fields.signed() if (form := fields.number("B")) == 2 e
 def ceiling(fields): return fields.signed() if fields.number("B") else None
 def metadata(fields): return {string(fields): string(fields) for _ in range(fields.number("B"))}
 def present(fields, **readers): return {name: read(fields) for name, read in readers.items() if fields.number("B")}
-def open_account(f): return currency(f) | {"account": string(f), "floor": floor(f), "ceiling": ceiling(f), "metadata": metadata(f)}
+def spending_limit(f): return {"per": ["day", "week", "month"][f.number("B") - 1], "minor_units": f.varint()}
+def open_account(f):
+    event = currency(f) | {"account": string(f), "floor": floor(f), "ceiling": f.signed() if (flags := f.number("B")) & 1 else None}
+    return event | ({"spending_limit": spending_limit(f)} if flags & 2 else {}) | {"metadata": metadata(f)}
 def change_account(f):
-    return currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
-        "open", "frozen", "closed", "receive_only"][f.number("B")], metadata=metadata, expected_version=Fields.varint)
+    event = currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
+        "open", "frozen", "closed", "receive_only"][f.number("B")], metadata=metadata)
+    if (flags := f.number("B")) & 1: event["expected_version"] = f.varint()
+    return event | ({"spending_limit": spending_limit(f) if f.number("B") else None} if flags & 2 else {})
+def adjust_hold(f):
+    event = original(f, "hold") | ({"amount": decimal(f)} if (flags := f.number("B")) & 1 else {}) | {"timeout_seconds": f.varint()}
+    return event | force(flags & 2) | ({"expected_amount": decimal(f) if f.number("B") else "0"} if flags & 4 else {})
 def force(is_forced): return {"force": True} if is_forced else {}
 def detailed_payment(f):
     event = {**currency(f), "sender": string(f), "receiver": string(f), "minor_units": f.varint(),
@@ -148,7 +156,8 @@ def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint())
 OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),
               14: ("payment", detailed_payment), 15: ("hold", lambda f: detailed_payment(f) | {"timeout_seconds": f.varint()}),
               16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": (flags := f.number("B")) & 1 == 1} | force(flags & 2)),
-              24: ("adjust_hold", lambda f: original(f, "hold") | present(f, amount=decimal) | {"timeout_seconds": f.varint()}),
+              24: ("adjust_hold", adjust_hold),
+              26: ("annotate", lambda f: original(f, "operation") | present(f, fingerprint=lambda f: f.number("Q"))),
               17: ("void", lambda f: original(f, "hold")),
               18: ("refund", lambda f: original(f, "payment") | force((flags := f.number("B")) & 2) | ({"amount": decimal(f)} if flags & 1 else {})
                    | present(f, reference=string)), 19: ("group", group),

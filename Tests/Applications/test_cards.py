@@ -149,7 +149,8 @@ def test_a_raise_needs_pay_and_force_its_own_role(guarded):
 def test_force_is_refused_or_named_where_it_does_not_apply(start, tmp_path):
     cluster = start(1)
     http, forced = cluster.http(), payment("ann", "shop", force=True)
-    wrong = hold("h", force=True), forced | {"balancing": "sender"}, adjust("h")
+    void = {"type": "void", "hold": "h", "force": True}
+    wrong = void, forced | {"balancing": "sender"}, adjust("h")
     assert codes(http, *wrong) == ["field_unknown", "force_invalid", "amount_missing"]
     for path, body in ("/payment", forced), ("/v1/payments", [forced]):
         response = http.post(path, json=body)

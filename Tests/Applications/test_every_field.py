@@ -24,6 +24,7 @@ DATED = TEXTS | {"value_date": DAY}
 ANN = {"account": "ann", "currency": "EUR"}
 TRANSFER = {"sender": "ann", "receiver": "shop", "currency": "EUR"}
 TERMS = ANN | {"floor": "0.00", "ceiling": "900.00", "metadata": {"tier": "a"}}
+TERMS |= {"spending_limit": {"amount": "800.00", "per": "week"}}
 LIMITS = {"balance_min": "0.00", "balance_max": "900.00"}
 LIMITS |= {"available_min": "0.00", "available_max": "900.00"}
 HOLD = {"type": "hold", "amount": "9.00", "balancing": "sender", "timeout_seconds": 900}
@@ -38,9 +39,11 @@ OPERATIONS = {
     | DATED,
     "group": {"type": "group", "operations": [CHECK, HOLD, HOLD, PAYMENT]} | DATED,
     "hold": HOLD,
+    "advice": PAYMENT | {"type": "hold", "force": True},
+    "note": {"type": "annotate", "operation": "hold", "metadata": {"case": "7"}},
     "balancing": PAYMENT | {"balancing": "sender"},
     "adjust": {"type": "adjust_hold", "hold": "group", "member": 1, "amount": "8.00"}
-    | {"timeout_seconds": 600} | TEXTS,
+    | {"timeout_seconds": 600, "expected_amount": "9.00", "force": True} | TEXTS,
     "capture": {"type": "capture", "hold": "group", "member": 1, "amount": "2.00"}
     | {"final": False, "force": True} | DATED,
     "void": {"type": "void", "hold": "group", "member": 2} | TEXTS,
@@ -109,6 +112,8 @@ def plain(value):
     """A value of any output as text. Times differ in their precision, so only presence counts."""
     if value in (None, "") or value is False:
         return None
+    if isinstance(value, syncpay.SpendingLimit):
+        value = {"amount": str(value.amount), "per": value.per}
     text = str(value).lower()
     if re.match(r"\d{4}-\d\d-\d\d[t ]\d|\d{19}$", text):
         return "time"

@@ -122,9 +122,9 @@ def breaks(old, new):
         )
         if path.endswith("/pattern"):
             is_wider = later == [WIDER.get(value)] or value in [
-                other.replace(new_types, "")
+                other.replace("|annotate", "").replace(new_types, "")
                 for other in later
-                for new_types in ("|adjust_hold", "|close_period|adjust_hold")
+                for new_types in ("", "|adjust_hold", "|close_period|adjust_hold")
             ]
         elif path.endswith("/exclusiveMinimum"):
             is_wider = (path.replace("exclusiveMinimum", "minimum"), value) in after

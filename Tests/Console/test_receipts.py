@@ -50,6 +50,7 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
     post(url, "/v1/accounts", "open", account="zoë", currency="KWD")
     post(url, "/v1/holds", "hold", sender="ann", receiver="shop", amount="0.07")
     post(url, "/v1/holds/hold/adjust", "lower", amount="0.05")
+    post(url, "/v1/operations/hold/annotate", "note", metadata={"case": "7"})
     pay(url, "forced", force=True)
     post(url, "/v1/holds/hold/capture", "capture")
     pay(url, "sweep", sender="shop", amount="9", balancing="sender")
@@ -68,6 +69,7 @@ def test_offline_every_type_verifies_and_no_change_does(start, page):
         "hold": "holdAmount0.07 USDFromannToshop",
         "lower": "adjust_holdOfholdAppliedadjust_hold of 0.05 USD",
         "forced": "paymentAmount10.00 USD, forced",
+        "note": "annotateOfholdAnnotationcase: 7",
         "capture": "captureOfhold",
         "wide": f"holdAmount{wide} WETHFromannToshopAppliedhold of {wide} WETH from ann",
         "wide-void": f"voidOfwideAppliedvoid of {wide} WETH",

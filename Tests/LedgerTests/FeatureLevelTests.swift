@@ -15,7 +15,7 @@ import Testing
     (5, Array(1...20), Array(1...12), Array(1...11)),
     (6, Array(1...23), Array(1...12), Array(1...11)),
     (7, Array(1...24), Array(1...13), Array(1...12)),
-    (8, Array(1...25), Array(1...13), Array(1...12)),
+    (8, Array(1...26), Array(1...13), Array(1...14)),
   ]
 
   @Test func `a level allows exactly the kinds, rules and roles that its nodes know`() {

@@ -197,6 +197,9 @@ struct RandomBatches {
     if refers {
       var own = SeededGenerator(seed: count)
       operation.content = RandomOperations.forCards(operation.content, payment, using: &own)
+      if count % 23 == 0, let target = roll < 50 ? earlier : latest.last {
+        operation.content = RandomOperations.following(target, using: &own)
+      }
     }
     if let today, roll % 3 == 1 {
       operation = RandomOperations.dated(

@@ -11,7 +11,7 @@ extension LedgerState {
     var plan = DryRunPlan(operations)
     let fits = try plan.take(originalSearch(for: plan.references))
     try #require(fits)
-    var trial = try DryRunLedger(plan, plan.excerpt(of: self))
+    var trial = try DryRunLedger(plan, plan.excerpt(of: self, at: stamp().correctedNanoseconds))
     return operations.map { _ in trial.next() }
   }
 }

@@ -101,7 +101,8 @@ func operation(
   /// The outcomes that need a hold or a refund.
   private static let referringCodes: Set<OutcomeCode> = [
     .holdUnknown, .holdCaptured, .holdVoided, .holdExpired, .amountTooPrecise, .aboveHold,
-    .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen, .belowCaptured,
+    .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen, .belowCaptured, .aboveSpendingLimit,
+    .amountChanged, .operationUnknown,
   ]
 
   @Test(arguments: [1, 2, 3] as [UInt64])

@@ -79,11 +79,16 @@ class Trader:
             if one["type"] not in ("hold", "void") and self.random.random() < 0.1:
                 day = day_of(round + self.random.randrange(-20, 40))
                 one |= {"value_date": day} if "account" not in one else {}
+        limit = {"amount": "5", "per": "month"}
         operations += [
             op("adjust_hold", None, hold=earlier("hold"), amount="900", timeout_seconds=9999),
             op("adjust_hold", None, hold=f"hold-{round}-1", amount="901", timeout_seconds=1),
             op("capture", None, hold=earlier("hold"), amount="999", force=True),
             op("change_account", None, account=f"quiet/{round // 4}", state="receive_only"),
+            op("open_account", None, account=f"card/{round}", spending_limit=limit),
+            op("payment", None, sender=f"card/{round // 3}", receiver="x", amount="2"),
+            op("hold", None, sender=f"card/{round // 5}", receiver="x", amount="2", force=True),
+            op("annotate", None, operation=earlier("payment"), metadata={"round": str(round)}),
         ]
         self.send(*operations, op("close_period", None, through=day_of(round)))
 

@@ -29,7 +29,7 @@ class StoryError(Exception):
 class Customer:
     """One client. `address` draws the host and the port of a node.
 
-    `mints`: it also uses what needs feature levels 6 and 7.
+    `mints`: it also uses what needs feature levels 6 to 8.
     """
 
     def __init__(
@@ -164,6 +164,26 @@ class Customer:
         self.note(back, self.wallet, "bank", 9)
         self.make(state | {"state": "open"})
 
+    def use_limit(self) -> None:
+        """Forces a hold past a spending limit, annotates it, and removes the limit again."""
+        change = {"type": "change_account", "account": self.shop}
+        held = payment(self.shop, self.fees, 5) | {"type": "hold"}
+        limit = change | {"spending_limit": {"amount": 4, "per": "day"}}
+        # Each rejected amount exceeds the whole limit, so that midnight changes no outcome.
+        self.make(limit)
+        self.make(payment(self.shop, self.fees, 5), "above_spending_limit")
+        hold = self.make(held | {"force": True})
+        adjust = {"type": "adjust_hold", "hold": hold, "amount": 10, "expected_amount": 5}
+        self.make(adjust, "above_spending_limit")
+        self.make(adjust | {"force": True})
+        self.make(adjust, "amount_changed")
+        self.make({"type": "annotate", "operation": hold, "metadata": {"advice": hold}})
+        found = self.send("GET", f"/v1/operations/{hold}")
+        if found.get("annotations") != {"advice": hold} and "annotations_unavailable" not in found:
+            raise StoryError(f"{hold} was read as {found}")
+        self.make({"type": "void", "hold": hold})
+        self.make(change | {"spending_limit": None})
+
     def close_day(self) -> None:
         """Dates a payment and its refund, and closes their day. Only one client may do this."""
         self.day += datetime.timedelta(days=1)
@@ -197,6 +217,7 @@ class Customer:
                 if self.mints:
                     self.mint()
                     self.use_card()
+                    self.use_limit()
                 if self.closes:
                     self.close_day()
             self.check_totals()

@@ -110,14 +110,19 @@ def a_duplicate_window_is_logged(cluster: Cluster) -> None:
 
 
 def card_operations_are_refused(cluster: Cluster) -> None:
-    """No node logs an adjustment, a forced posting or a block that an old member does not know."""
+    """No node logs a card operation, a limit or an annotation that an old member does not know."""
     commands = [
-        ["adjust", "absent", "--amount=1"],
-        ["pay", "--from=a", "--to=b", "--amount=1", "--force"],
-        ["accounts", "block", "absent"],
+        (7, ["adjust", "absent", "--amount=1"]),
+        (7, ["pay", "--from=a", "--to=b", "--amount=1", "--force"]),
+        (7, ["accounts", "block", "absent"]),
+        (8, ["accounts", "open", "limited", "--spending-limit=1", "--per=day"]),
+        (8, ["accounts", "set", "absent", "--spending-limit=none"]),
+        (8, ["hold", "--from=a", "--to=b", "--amount=1", "--force"]),
+        (8, ["adjust", "absent", "--amount=1", "--expected-amount=0"]),
+        (8, ["annotate", "absent", "--metadata=a=b"]),
     ]
-    for node in cluster.running() if cluster.old_level < 7 else []:
-        for words in commands:
+    for node in cluster.running():
+        for words in (words for level, words in commands if cluster.old_level < level):
             done = cluster.ask_at(node, *words)
             reason = f"has level {cluster.old_level}"
             is_named = node.programs == cluster.old or reason in done.stderr
@@ -129,6 +134,7 @@ def card_operations_are_applied(cluster: Cluster) -> None:
     customer = cluster.new_customer()
     customer.open()
     customer.use_card()
+    customer.use_limit()
     customer.check_totals()
 
 

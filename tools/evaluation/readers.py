@@ -51,7 +51,8 @@ def search(lab: Lab) -> list[Table]:
         columns(
             rows, case="operations", rare_ms="rare", common_ms="common",
             oldest_common_ms="the oldest of these", both_ms="both",
-            account_ms="an account's oldest",
+            account_ms="an account's oldest", prefix_ms="a prefix's oldest", amount_ms="an amount",
+            overdrawn_ms="all overdrawn accounts",
             index_bytes_per_operation="bytes for each",
             indexed_per_second="indexed a second", node_mb="node, MB",
         ),

@@ -16,7 +16,7 @@ const (
 	All Amount = "all"
 	// Unlimited is the floor of an account that may go below zero without a limit.
 	Unlimited Amount = "unlimited"
-	// NoLimit makes [ChangeAccount] remove a floor or a ceiling.
+	// NoLimit makes [ChangeAccount] remove a floor, a ceiling or a spending limit.
 	NoLimit Amount = "none"
 )
 

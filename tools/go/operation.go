@@ -43,7 +43,7 @@ func operationOf(id string, fields map[string]json.RawMessage, err error) Operat
 		operation.err = errors.New("an operation needs a type")
 	}
 	// A node would take null for an amount that is absent, and so move all.
-	if string(fields["amount"]) == "null" {
+	if string(fields["amount"]) == "null" || string(fields["expected_amount"]) == "null" {
 		operation.err = errors.New("NoLimit is no amount")
 	}
 	return operation
@@ -113,6 +113,18 @@ func isUTF8(value reflect.Value) bool {
 	return isValid
 }
 
+// addTo writes the limit into a request, without the fields that only an account has.
+func (l *SpendingLimit) addTo(fields map[string]json.RawMessage) (err error) {
+	switch {
+	case l == nil:
+	case l.Amount == NoLimit:
+		fields["spending_limit"] = []byte("null")
+	default:
+		fields["spending_limit"], err = json.Marshal(SpendingLimit{Amount: l.Amount, Per: l.Per})
+	}
+	return err
+}
+
 func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 	if !reflect.Indirect(reflect.ValueOf(request)).IsValid() {
 		return nil, errors.New("a request is nil")
@@ -138,6 +150,10 @@ func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 			delete(fields, "keep_open")
 			fields["final"] = []byte("false")
 		}
+	case OpenAccount:
+		err = own.SpendingLimit.addTo(fields)
+	case ChangeAccount:
+		err = own.SpendingLimit.addTo(fields)
 	case Group:
 		members := make([]map[string]json.RawMessage, len(own.Members))
 		for place, member := range own.Members {

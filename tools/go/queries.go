@@ -54,11 +54,18 @@ func (c *Client) BalanceOn(ctx context.Context, name, currency, day string) (Amo
 type AccountQuery struct {
 	Prefix, Currency string
 	Metadata         Metadata
+	// State is "open", "receive_only", "frozen" or "closed".
+	State string
+	// The bounds of the balance are inclusive, and need a Currency.
+	BalanceMin, BalanceMax Amount
 }
 
 // Accounts yields accounts in the order of their names.
 func (c *Client) Accounts(ctx context.Context, q AccountQuery) iter.Seq2[Account, error] {
-	return pages[Account](ctx, c, "/v1/accounts", q.Metadata, "prefix", q.Prefix, "currency", q.Currency)
+	return pages[Account](
+		ctx, c, "/v1/accounts", q.Metadata, "prefix", q.Prefix, "currency", q.Currency,
+		"state", q.State, "balance_min", string(q.BalanceMin), "balance_max", string(q.BalanceMax),
+	)
 }
 
 // EntryQuery chooses entries. What is zero does not count.
@@ -219,6 +226,10 @@ type Search struct {
 	ValueDateFrom, ValueDateThrough string
 	// OnlyForced selects the operations with a forced posting.
 	OnlyForced bool
+	// Prefix selects the operations of the accounts under it. It must end in "/".
+	Prefix string
+	// Amount selects the operations with a leg of this amount. It needs a Currency.
+	Amount Amount
 }
 
 // Operations yields the logged operations that pass all filters, also rejected ones.
@@ -232,6 +243,7 @@ func (c *Client) Operations(ctx context.Context, s Search) iter.Seq2[Event, erro
 		"currency", s.Currency, "original", s.Original, "type", strings.Join(s.Types, ","),
 		"includes", strings.Join(s.Includes, ","), "value_date_from", s.ValueDateFrom,
 		"value_date_through", s.ValueDateThrough, "force", force,
+		"prefix", s.Prefix, "amount", string(s.Amount),
 		"status", s.Status, "from", timeText(s.From), "to", timeText(s.To), "order", order(s.OldestFirst),
 	)
 }

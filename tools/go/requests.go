@@ -22,7 +22,7 @@ type Payment struct {
 	Metadata  Metadata `json:"metadata,omitzero"`
 	// ValueDate is the day on which it is booked.
 	ValueDate string `json:"value_date,omitzero"`
-	// Force ignores floors, ceilings, and the states frozen and receive_only.
+	// Force ignores all limits, and the states frozen and receive_only.
 	Force bool `json:"force,omitzero"`
 }
 
@@ -36,6 +36,7 @@ type Hold struct {
 	TimeoutSeconds int      `json:"timeout_seconds,omitzero"`
 	Reference      string   `json:"reference,omitzero"`
 	Metadata       Metadata `json:"metadata,omitzero"`
+	Force          bool     `json:"force,omitzero"`
 }
 
 // Capture moves what a hold has reserved: Amount, or without one all that remains.
@@ -63,6 +64,15 @@ type AdjustHold struct {
 	TimeoutSeconds int      `json:"timeout_seconds,omitzero"`
 	Reference      string   `json:"reference,omitzero"`
 	Metadata       Metadata `json:"metadata,omitzero"`
+	// ExpectedAmount rejects the adjustment unless the hold still has this total.
+	ExpectedAmount Amount `json:"expected_amount,omitzero"`
+	Force          bool   `json:"force,omitzero"`
+}
+
+// Annotate adds metadata to the applied operation whose id is Operation.
+type Annotate struct {
+	Operation string   `json:"operation"`
+	Metadata  Metadata `json:"metadata"`
 }
 
 // Void releases a hold.
@@ -111,9 +121,12 @@ type OpenAccount struct {
 	Floor    Amount   `json:"floor,omitzero"`
 	Ceiling  Amount   `json:"ceiling,omitzero"`
 	Metadata Metadata `json:"metadata,omitzero"`
+	// SpendingLimit needs only its Amount and Per.
+	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
 }
 
-// ChangeAccount changes what is given. [NoLimit] removes a floor or a ceiling.
+// ChangeAccount changes what is given. [NoLimit] removes a floor or a ceiling, and as the Amount of
+// a spending limit it removes that limit.
 type ChangeAccount struct {
 	Account  string `json:"account"`
 	Currency string `json:"currency,omitzero"`
@@ -123,6 +136,8 @@ type ChangeAccount struct {
 	State           string   `json:"state,omitzero"`
 	Metadata        Metadata `json:"metadata,omitzero"`
 	ExpectedVersion *uint64  `json:"expected_version,omitzero"`
+	// SpendingLimit needs only its Amount and Per.
+	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
 }
 
 // DefineCurrency defines a currency outside ISO 4217.
@@ -149,6 +164,7 @@ func (r Payment) own() (string, Request)        { return "payment", r }
 func (r Hold) own() (string, Request)           { return "hold", r }
 func (r Capture) own() (string, Request)        { return "capture", r }
 func (r AdjustHold) own() (string, Request)     { return "adjust_hold", r }
+func (r Annotate) own() (string, Request)       { return "annotate", r }
 func (r Void) own() (string, Request)           { return "void", r }
 func (r Refund) own() (string, Request)         { return "refund", r }
 func (r Check) own() (string, Request)          { return "check", r }

@@ -41,6 +41,9 @@ const (
 	CodeZoneDiffers              = "zone_differs"
 	CodePeriodChanged            = "period_changed"
 	CodeBelowCaptured            = "below_captured"
+	CodeAboveSpendingLimit       = "above_spending_limit"
+	CodeAmountChanged            = "amount_changed"
+	CodeOperationUnknown         = "operation_unknown"
 )
 
 // outcomeCodes has the codes by their numbers in receipts.
@@ -78,6 +81,9 @@ var outcomeCodes = map[byte]string{
 	44: "zone_differs",
 	45: "period_changed",
 	46: "below_captured",
+	47: "above_spending_limit",
+	48: "amount_changed",
+	49: "operation_unknown",
 }
 
 // recordKinds has the types of operations by the kinds of their records.
@@ -94,6 +100,7 @@ var recordKinds = map[byte]string{
 	19: "group",
 	23: "close_period",
 	24: "adjust_hold",
+	26: "annotate",
 }
 
 // postingTypes has the types of postings by their numbers in receipts.
@@ -119,6 +126,21 @@ type Account struct {
 	EntryCount uint64 `json:"entry_count"`
 
 	Metadata Metadata `json:"metadata"`
+
+	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
+}
+
+// SpendingLimit is the most that an account may spend in each day, week or month.
+type SpendingLimit struct {
+	Amount Amount `json:"amount"`
+
+	Per string `json:"per"`
+
+	// What counts against the limit in the current period.
+	Spent Amount `json:"spent,omitzero"`
+
+	// When the next period begins.
+	Resets time.Time `json:"resets,omitzero"`
 }
 
 // Entry is the change of one account by one posting, and its sums after that.
@@ -242,6 +264,13 @@ type Event struct {
 
 	UnchangedSince *uint64 `json:"unchanged_since,omitzero"`
 
+	ExpectedAmount Amount `json:"expected_amount,omitzero"`
+
+	// The id of the annotated operation.
+	Operation string `json:"operation,omitzero"`
+
+	SpendingLimit json.RawMessage `json:"spending_limit,omitzero"`
+
 	TransactionID string `json:"transaction_id"`
 
 	Status string `json:"status"`
@@ -278,6 +307,15 @@ type Event struct {
 	Refunded Amount `json:"refunded,omitzero"`
 
 	RefundedMembers []json.RawMessage `json:"refunded_members,omitzero"`
+
+	// In a look-up or a search, the pairs that were added later.
+	Annotations Metadata `json:"annotations,omitzero"`
+
+	// Whether only the newest annotations are included.
+	AnnotationsTruncated bool `json:"annotations_truncated,omitzero"`
+
+	// Whether the index could not supply the annotations.
+	AnnotationsUnavailable bool `json:"annotations_unavailable,omitzero"`
 
 	// Its event in the log; 0 in a dry run.
 	Sequence uint64 `json:"sequence"`

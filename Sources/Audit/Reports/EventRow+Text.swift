@@ -96,8 +96,7 @@ extension CSVLine {
     if let units, let currency {
       field(Amount.text(minorUnits: units, currency: currency))
     } else {
-      let part = (content as? CaptureOperation)?.amount ?? (content as? RefundOperation)?.amount
-      field((part ?? (content as? AdjustHold)?.amount)?.text ?? "")
+      field(content?.amount?.text ?? "")
     }
     field((currency ?? content?.definedCurrency)?.code ?? "")
   }
@@ -108,7 +107,9 @@ extension CSVLine {
   ) throws(DecodeError) {
     let operation = try record.detailedOperation(in: records)
     let isWholeGroup = operation?.isGroup == true && row.member == nil
-    let original = isWholeGroup ? nil : operation.map(row.content)?.references.first
+    let original =
+      isWholeGroup || operation?.content.annotation != nil
+      ? nil : operation.map(row.content)?.references.first
     var id = original?.id
     if case .expiry(let hold) = row.part { id = hold }
     field(operation?.valueDate?.description ?? "")

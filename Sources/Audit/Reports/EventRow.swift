@@ -74,6 +74,7 @@ package struct EventRow: Sendable {
       json.member(original.mayBePayment ? "payment" : "hold", utf8: original.id.bytes)
       json.member("original_member", original.name.member)
       json.member("timeout_seconds", content.newTimeoutSeconds)
+      (content as? AdjustHold)?.expected?.write(to: &json, shown)
       json.member(isForced: content.isForced)
       json.member("reference", utf8: content.reference)
       content.metadata?.write(to: &json)
@@ -99,9 +100,6 @@ extension Record {
 }
 
 extension OperationContent {
-  /// The accounts and the amount that a payment or a hold asks for.
-  var transfer: PaymentOperation? { asPayment ?? (self as? HoldOperation)?.payment }
-
   /// The timeout that it gives a hold.
   package var newTimeoutSeconds: UInt32? {
     (self as? HoldOperation)?.timeoutSeconds ?? (self as? AdjustHold)?.timeoutSeconds

@@ -5,6 +5,8 @@ extension LedgerAccount {
   public var floor: String? { source["floor"]?.text }
   /// The field `ceiling`.
   public var ceiling: ExactAmount? { source["ceiling"]?.amount }
+  /// The field `spending_limit`.
+  public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
 }
 
 extension LedgerEntry {
@@ -72,6 +74,12 @@ extension LedgerEvent {
   public var zone: String? { source["zone"]?.text }
   /// The field `unchanged_since`.
   public var unchangedSince: Int? { source["unchanged_since"]?.integer }
+  /// The field `expected_amount`.
+  public var expectedAmount: ExactAmount? { source["expected_amount"]?.amount }
+  /// The field `operation`. The id of the annotated operation.
+  public var operation: String? { source["operation"]?.text }
+  /// The field `spending_limit`.
+  public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
   /// The field `status`.
   public var status: String? { source["status"]?.text }
   /// The field `field`. The field at fault.
@@ -82,6 +90,12 @@ extension LedgerEvent {
   public var unchecked: [String]? { source["unchecked"]?.all(\.text) }
   /// The field `refunded`.
   public var refunded: ExactAmount? { source["refunded"]?.amount }
+  /// The field `annotations`. In a look-up or a search, the pairs that were added later.
+  public var annotations: [String: String]? { source["annotations"]?.pairs }
+  /// The field `annotations_truncated`. Whether only the newest annotations are included.
+  public var isAnnotationsTruncated: Bool { source["annotations_truncated"]?.bool == true }
+  /// The field `annotations_unavailable`. Whether the index could not supply the annotations.
+  public var isAnnotationsUnavailable: Bool { source["annotations_unavailable"]?.bool == true }
 }
 
 extension LedgerHold {

@@ -13,6 +13,15 @@ public struct LedgerList<Element: Sendable>: AsyncSequence, Sendable {
     self.query = [("cursor", nil), ("limit", "1000")] + query
   }
 
+  /// Returns the list with further parameters, which replace any with the same names.
+  func adding(_ more: LedgerClient.Query) -> LedgerList {
+    var list: LedgerList = self
+    for pair in more where pair.1 != nil {
+      list.query = list.query.filter { $0.0 != pair.0 } + [pair]
+    }
+    return list
+  }
+
   /// Reads a list.
   public struct AsyncIterator: AsyncIteratorProtocol {
     fileprivate var list: LedgerList

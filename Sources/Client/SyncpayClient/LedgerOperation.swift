@@ -54,17 +54,28 @@ public struct LedgerOperation: Sendable {
   }
 
   /// The same payment, capture, refund or group, booked on a day such as `2026-11-30`.
-  public func with(valueDate: String) -> LedgerOperation {
-    var dated = self
-    dated.fields = fields.setting(["value_date"], to: .string(valueDate))
-    return dated
+  public func with(valueDate: String) -> LedgerOperation { setting("value_date", valueDate.json) }
+
+  /// Returns the same opening or change of an account with a spending limit. Nil removes the limit.
+  public func with(spendingLimit limit: LedgerSpendingLimit?) -> LedgerOperation {
+    setting(
+      "spending_limit",
+      limit.map { ["amount": $0.amount.json, "per": $0.per.rawValue.json] } ?? .null)
   }
 
-  /// The same payment, capture or refund, which ignores floors, ceilings and blocked accounts.
-  public func forced() -> LedgerOperation {
-    var forced: LedgerOperation = self
-    forced.fields = fields.setting(["force"], to: .bool(true))
-    return forced
+  /// Returns the same adjustment, which is rejected unless the hold still has this total.
+  public func with(expectedAmount: ExactAmount) -> LedgerOperation {
+    setting("expected_amount", expectedAmount.json)
+  }
+
+  /// Returns the same payment, hold, adjustment, capture or refund, which ignores limits and
+  /// blocked accounts.
+  public func forced() -> LedgerOperation { setting("force", .bool(true)) }
+
+  private func setting(_ name: String, _ value: JSONDocument) -> LedgerOperation {
+    var changed: LedgerOperation = self
+    changed.fields = fields.setting([name], to: value)
+    return changed
   }
 
   var body: JSONDocument { fields.setting(["transaction_id"], to: .string(id)) }
@@ -196,6 +207,11 @@ public struct LedgerOperation: Sendable {
       ])
   }
 
+  /// Adds metadata to the applied operation with this id.
+  public static func annotate(_ operation: String, metadata: [String: String]) -> LedgerOperation {
+    Self("annotate", ["operation": operation.json, "metadata": metadata.json])
+  }
+
   /// Opens an account.
   public static func openAccount(
     _ account: String, currency: String? = nil, floor: Floor? = nil, ceiling: Ceiling? = nil,
@@ -227,10 +243,8 @@ public struct LedgerOperation: Sendable {
   public static func blockSpending(
     _ account: String, currency: String? = nil, expectedVersion: Int? = nil
   ) -> LedgerOperation {
-    var change: LedgerOperation = changeAccount(
-      account, currency: currency, expectedVersion: expectedVersion)
-    change.fields = change.fields.setting(["state"], to: "receive_only")
-    return change
+    changeAccount(account, currency: currency, expectedVersion: expectedVersion)
+      .setting("state", "receive_only")
   }
 
   /// Closes all days up to and including one, for good.

@@ -30,6 +30,7 @@ struct Syncpay: AsyncParsableCommand {
         subcommands: [
           AccountsCommand.self, CurrenciesCommand.self, PayCommand.self, HoldCommand.self,
           AdjustCommand.self, CaptureCommand.self, VoidCommand.self, RefundCommand.self,
+          AnnotateCommand.self,
           GroupCommand.self,
           BalanceCommand.self, HoldsCommand.self, ShowCommand.self, FindCommand.self,
           TransactionsCommand.self, EventsCommand.self, RelayCommand.self,

@@ -35,7 +35,7 @@ enum GoBindings {
         "error": "Message string", "event": "Log json.RawMessage", "member": "Member *int",
         "timeout_seconds": "TimeoutSeconds int", "final": "Final *bool",
         "decimals": "Decimals *uint8", "floor": "Floor json.RawMessage",
-        "ceiling": "Ceiling json.RawMessage",
+        "ceiling": "Ceiling json.RawMessage", "spending_limit": "SpendingLimit json.RawMessage",
       ],
       written: [
         "error", "sender", "receiver", "amount", "currency", "reference", "metadata", "unchecked",
@@ -59,6 +59,10 @@ enum GoBindings {
         text: "is one name in one currency. Floor and Ceiling are empty if it has none.",
         fields: ResponseField.account,
         declared: ["account": "Name string", "floor": "Floor Amount"]),
+      Record(
+        name: "SpendingLimit",
+        text: "is the most that an account may spend in each day, week or month.",
+        fields: ResponseField.spendingLimit),
       entry, event,
       Record(
         name: "HoldState",
@@ -144,6 +148,7 @@ enum GoBindings {
     case .metadata: "Metadata"
     case .texts: "[]string"
     case .entries: "[]Entry"
+    case .spendingLimit: "*SpendingLimit"
     case .object: "json.RawMessage"
     case .objects: "[]json.RawMessage"
     }

@@ -37,7 +37,7 @@ enum PythonBindings {
       import datetime
       from decimal import Decimal
 
-      from .values import Fields, exact, optional
+      from .values import Fields, SpendingLimit, exact, optional
 
       # The codes of outcomes, by their numbers in receipts.
       OUTCOME_CODES: dict[int, str] = \(table(Bindings.outcomes.map { ($0.rawValue, $0.name) }))
@@ -71,6 +71,7 @@ enum PythonBindings {
       case .day: ("datetime.date", "datetime.date.fromisoformat")
       case .metadata: ("dict[str, str]", "dict")
       case .texts: ("list[str]", "list")
+      case .spendingLimit: ("SpendingLimit", "SpendingLimit.read")
       case .object: ("Fields", "dict")
       case .entries, .objects: ("list[Fields]", "list")
       }

@@ -8,7 +8,7 @@ struct ResponseField {
     case metadata
     /// An array of texts.
     case texts
-    case entries
+    case entries, spendingLimit
     /// Any other object, or an array of these. The clients pass them on as JSON.
     case object, objects
   }
@@ -28,6 +28,7 @@ struct ResponseField {
   static var operation: [ResponseField] { fields(of: schema("Operation")) }
   static var account: [ResponseField] { fields(of: schema("Account")) }
   static var hold: [ResponseField] { fields(of: schema("Hold")) }
+  static var spendingLimit: [ResponseField] { fields(of: schema("SpendingLimit")) }
   static var statementLine: [ResponseField] { fields(ofList: "entries", in: "Statement") }
   static var movement: [ResponseField] { fields(ofList: "movements", in: "MovementPage") }
 
@@ -57,7 +58,8 @@ struct ResponseField {
     (name, isRequired) = (field.name, field.isRequired)
     var types: [String] = []
     if case .scalar(let all) = schema.form { types = all }
-    isNullable = types.contains("null")
+    let isLimit: Bool = name == "spending_limit"
+    isNullable = types.contains("null") || isLimit
     // Every amount has the same remark about its decimals.
     let remark: String = schema.text == APISchema.money.text ? "" : schema.text
     text = remark.isEmpty ? "" : remark + "."
@@ -69,7 +71,7 @@ struct ResponseField {
       case (nil, .scalar): types[0] == "integer" ? .integer : types[0] == "boolean" ? .flag : .text
       case (nil, .map): .metadata
       case (nil, .array(let item)): Self.kind(ofList: item)
-      case (nil, .named), (nil, .object), (nil, .anyOf): .object
+      case (nil, .named), (nil, .object), (nil, .anyOf): isLimit ? .spendingLimit : .object
       }
   }
 

@@ -18,6 +18,9 @@ enum ScriptBindings {
         name: "Account", text: "One name in one currency.", fields: ResponseField.account,
         required: "account currency floor ceiling state version entry_count metadata \(sums)"),
       Interface(
+        name: "SpendingLimit", text: "The most that an account may spend in each period.",
+        fields: ResponseField.spendingLimit, required: "amount per"),
+      Interface(
         name: "Entry", text: "The change of one account by one posting, and its sums after that.",
         fields: ResponseField.entry,
         required: "account currency number transaction_id type other_account amount \(sums)"),
@@ -86,7 +89,7 @@ enum ScriptBindings {
   static var console: String {
     let types: [(name: String, fields: [ResponseField])] = [
       ("Account", ResponseField.account), ("Entry", ResponseField.entry),
-      ("Hold", ResponseField.hold),
+      ("Hold", ResponseField.hold), ("SpendingLimit", ResponseField.spendingLimit),
     ]
     let definitions: [String] = types.map { name, fields in
       let properties: [String] = fields.map {
@@ -113,6 +116,7 @@ enum ScriptBindings {
       case .metadata: "Metadata"
       case .texts: "string[]"
       case .entries: "Entry[]"
+      case .spendingLimit: "SpendingLimit"
       case .object: "Fields"
       case .objects: "Fields[]"
       }

@@ -52,12 +52,16 @@ enum SwiftBindings {
     case .amount: (type, read) = ("ExactAmount?", "amount")
     case .metadata: (type, read) = ("[String: String]?", "pairs")
     case .texts: (type, read) = ("[String]?", #"all(\.text)"#)
+    case .spendingLimit: (type, read) = ("LedgerSpendingLimit?", "spendingLimit")
     case .flag:
       (name, type, read) = (words == "Force" ? "isForced" : "is" + words, "Bool", "bool == true")
     // The property `json` has these.
     case .entries, .object, .objects: return ""
     }
+    let (head, body): (String, String) = (
+      "  public var \(name): \(type) {", "source[\(field.name.quoted)]?.\(read)"
+    )
     return "The field `\(field.name)`. \(field.text)".wrapped(prefix: "  /// ")
-      + "  public var \(name): \(type) { source[\(field.name.quoted)]?.\(read) }\n"
+      + (head.count + body.count + 3 <= 100 ? "\(head) \(body) }\n" : "\(head)\n    \(body)\n  }\n")
   }
 }

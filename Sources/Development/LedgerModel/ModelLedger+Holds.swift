@@ -34,6 +34,7 @@ extension ModelLedger {
     case opening(AccountKey)
     case line(AccountKey)
     case account(AccountKey, Account)
+    case spending(AccountKey, Spending?)
     case step(StepID, Step?)
   }
 
@@ -57,6 +58,7 @@ extension ModelLedger {
       case .opening(let key): accounts[key] = nil
       case .line(let key): accounts[key]?.lines.removeLast()
       case .account(let key, let account): accounts[key] = account
+      case .spending(let key, let spending): accounts[key]?.spending = spending
       case .step(let id, let step): set(id, step)
       }
     }
@@ -69,7 +71,9 @@ extension ModelLedger {
 
   mutating func hold(_ hold: HoldOperation) -> Fault? {
     let (keys, amount) = (hold.accounts, amount(of: hold.payment))
-    if let fault = fault(from: keys[0], to: keys[1], amount) { return fault }
+    if let fault = fault(from: keys[0], to: keys[1], amount, isForced: hold.isForced) {
+      return fault
+    }
     if openHolds.count >= openHoldsMax { return (.holdsFull, nil) }
     post(.hold, keys, moved: 0, held: amount)
     var step = Step(type: .hold, accounts: keys, amount: amount)
@@ -115,9 +119,15 @@ extension ModelLedger {
     guard case (let id, var hold)? = find(change.hold),
       let total = change.amount == nil ? hold.amount : asked(change.amount, of: hold)
     else { return (.amountTooPrecise, nil) }
+    if let expected = change.expected {
+      let units: Int128? = expected.amount == nil ? 0 : asked(expected.amount, of: hold)
+      if units != hold.amount { return (units == nil ? .amountTooPrecise : .amountChanged, nil) }
+    }
     if change.amount != nil, total <= hold.used { return (.belowCaptured, nil) }
     let (keys, more) = (hold.accounts, total - hold.amount)
-    if more > 0, let fault = fault(from: keys[0], to: keys[1], more) { return fault }
+    if more > 0, let fault = fault(from: keys[0], to: keys[1], more, isForced: change.isForced) {
+      return fault
+    }
     if more > 0, total > keys[0].currency.minorUnitsMax { return (.balanceOverflow, nil) }
     post(.adjustHold, keys, moved: 0, held: more)
     hold.amount = total
@@ -195,7 +205,8 @@ extension ModelLedger {
       if amount > step.amount - step.used { return (.aboveRefundable, nil) }
       if amount == 0 { continue }
       if let fault = fault(
-        from: step.accounts[1], to: step.accounts[0], amount, isForced: refund.isForced)
+        from: step.accounts[1], to: step.accounts[0], amount, isForced: refund.isForced,
+        isRefund: true)
       {
         return fault
       }

@@ -49,6 +49,7 @@ package struct ModelLedger {
     var status = AccountStatus.open
     var version: UInt64 = 1
     var metadataSequence: UInt64 = 0
+    var spending: Spending?
 
     /// The sums after its last entry.
     package var last: Line { lines.last ?? Line() }
@@ -64,6 +65,7 @@ package struct ModelLedger {
         && (terms.floor, terms.ceiling, terms.status, terms.version)
           == (floor, ceiling, status, version)
         && terms.metadataSequence.rawValue == metadataSequence
+        && state.allowance.map(Spending.init) == spending
     }
   }
 
@@ -111,6 +113,8 @@ package struct ModelLedger {
   package internal(set) var closings: [(sequence: UInt64, closing: ClosePeriod)] = []
   /// The stamp of the present batch, if timeouts may rest on it.
   var clock: Stamp?
+  /// The day of the current batch in UTC, and the latest era of any batch.
+  var (today, era): (Int, UInt32) = (0, 0)
   /// The member that is being applied.
   var member: Int?
   /// The changes of the present operation, for taking them back.
@@ -141,6 +145,7 @@ package struct ModelLedger {
     let isGood = [.synchronized, .holdover].contains(stamp.reading.status)
     clock = isGood && stamp.reading.reference != .local || voterCount == 1 ? stamp : nil
     startTimeouts()
+    takeDay(of: stamp)
     while let record = try cursor.next(in: span) {
       (undo, lines) = ([], [])
       if let client = try ClientRecord(record, in: span) {
@@ -218,6 +223,7 @@ package struct ModelLedger {
     case .refund: return refund(typed(), whole.scope)
     case .check: return check(typed())
     case .closePeriod: return close(typed())
+    case .annotate: return fault(annotate(typed()))
     case .group:
       for (place, content) in content.members.enumerated() {
         member = place
@@ -228,6 +234,14 @@ package struct ModelLedger {
       .nodeEvent, .access, .expiry, .zone, .restoreMark:
       preconditionFailure("no client sends these")
     }
+  }
+
+  private func annotate(_ annotation: Annotation) -> OutcomeCode {
+    guard let index = firsts[annotation.target], index < events.count,
+      events[index].code == .applied,
+      events[index].operation?.fingerprint == annotation.approvedFingerprint
+    else { return .operationUnknown }
+    return .applied
   }
 
   private func hasOtherDecimals(_ currency: Currency) -> Bool {
@@ -248,7 +262,8 @@ package struct ModelLedger {
     undo.append(.opening(opening.account))
     accounts[opening.account] = Account(
       floor: opening.floor, ceiling: opening.ceiling,
-      metadataSequence: opening.metadata == nil ? 0 : sequence)
+      metadataSequence: opening.metadata == nil ? 0 : sequence,
+      spending: spending(under: opening.spendingLimit, for: opening.account))
     return .applied
   }
 
@@ -263,6 +278,9 @@ package struct ModelLedger {
     if case .some(let ceiling) = change.ceiling { account.ceiling = ceiling }
     account.status = change.status ?? account.status
     if let metadata = change.metadata { account.metadataSequence = metadata.isEmpty ? 0 : sequence }
+    if let limit = change.spendingLimit {
+      account.spending = spending(under: limit, for: change.account)
+    }
     account.version += 1
     accounts[change.account] = account
     return .applied
@@ -316,6 +334,9 @@ package struct ModelLedger {
     let receiver = accounts[payment.receiver] ?? Account()
     var spare = sender.balance - sender.last.heldOut
     if case .amount(let floor) = sender.floor, floor > 0 { spare -= floor }
+    if let now = spending(of: payment.sender) {
+      spare = min(spare, now.limit.minorUnits - now.spent)
+    }
     let room = (receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
     let asked = payment.minorUnits
     return switch payment.balancing {
@@ -326,8 +347,11 @@ package struct ModelLedger {
     }
   }
 
-  /// Why an amount cannot be moved or held. If it can, it counts toward the turnover.
-  mutating func fault(from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool = false)
+  /// Why an amount cannot be moved or held. If it can, it counts toward the turnover and the
+  /// spending limit.
+  mutating func fault(
+    from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool, isRefund: Bool = false
+  )
     -> Fault?
   {
     if from == to { return (.sameAccount, nil) }
@@ -341,6 +365,7 @@ package struct ModelLedger {
       if blocked.contains(accounts[key]?.status), !isForced { return (.accountFrozen, party) }
       if accounts[key]?.status == .closed { return (.accountClosed, party) }
     }
+    let isAllowed: Bool = isRefund || spend(amount, from: from)
     if amount == 0 { return nil }
     if isForced { return addTurnover(amount, from.currency) }
     let sender = accounts[from] ?? Account()
@@ -350,6 +375,7 @@ package struct ModelLedger {
     case .amount(let floor): if left < floor { return (.insufficientFunds, nil) }
     case .unlimited: break
     }
+    if !isAllowed { return (.aboveSpendingLimit, nil) }
     if let receiver = accounts[to], let ceiling = receiver.ceiling,
       receiver.balance + receiver.last.heldIn + amount > ceiling
     {

@@ -6,8 +6,8 @@ import Glibc
 struct AccountSlots {
   /// By slot.
   private(set) var keys: [AccountKey] = []
-  /// By slot: the hashes of the account's terms.
-  private(set) var terms: [(name: UInt64, currency: UInt64)] = []
+  /// By slot: the hashes of the account's terms, and the seed for amounts in its currency.
+  private(set) var terms: [(hashes: [UInt64], amountSeed: UInt64)] = []
   /// By the hash of the name. An account whose hash is taken has the next free one.
   private var byHash: [UInt64: Int] = [:]
   /// By the ledger's number of the account.
@@ -33,8 +33,9 @@ struct AccountSlots {
     let key: AccountKey = AccountKey(name: Array(bytes[name]), currency: currency)
     byHash[hash] = keys.count
     keys.append(key)
-    terms.append(
-      (SearchTerm(.account, key.name).hash, SearchTerm(.currency, currency.code.utf8).hash))
+    // The name and the currency come before the prefixes.
+    let own: ArraySlice<SearchTerm> = SearchTerm.of(key).prefix(2 + IndexedTerms.prefixDepthMax)
+    terms.append((own.map(\.hash), SearchTerm(amount: 0, currency).seed))
     return keys.count - 1
   }
 

@@ -54,8 +54,10 @@ package struct IndexWindow: Sendable {
   private(set) var steps: [Entry] = []
   /// The operations that have a leg without entries, by their places in ``operations``.
   private(set) var decoded: [(place: Int, operation: ClientOperation)] = []
-  /// The accounts of rejected captures, voids, adjustments and refunds, by their events.
-  package var attempts: [EventSequence: [AttemptedPosting]] = [:]
+  /// For each of the ``indirectEvents``, the hashes of the terms that follow from its accounts.
+  private(set) var indirectTerms: [EventSequence: [UInt64]] = [:]
+  /// For each applied annotation, the event that it annotates.
+  private(set) var annotatedEvents: [EventSequence: EventSequence] = [:]
   /// The zone that its last event sets. A window ends at each event that may change the calendar.
   package private(set) var zone: BookZone?
   package private(set) var end: EventSequence
@@ -79,10 +81,23 @@ package struct IndexWindow: Sendable {
     operations.compactMap { $0.plain == nil ? nil : $0.sequence }
   }
 
-  /// The events whose ``attempts`` it needs.
-  package var rejectedReferences: [EventSequence] {
-    operations.filter { $0.outcome == .rejected && $0.legs.contains { legs[$0].isReference } }
-      .map(\.sequence)
+  /// The events that concern the accounts of another operation, in order: applied annotations, and
+  /// rejected captures, voids, adjustments and refunds.
+  package var indirectEvents: [EventSequence] {
+    let rejected: [Operation] = operations.filter {
+      $0.outcome == .rejected && $0.legs.contains { legs[$0].isReference }
+    }
+    let annotations: [Operation] = decoded.filter { $0.operation.content.annotation != nil }
+      .map { operations[$0.place] }.filter { $0.outcome == .applied }
+    return ((hasher.terms.isOn ? rejected : []) + annotations).map(\.sequence).sorted()
+  }
+
+  /// Takes one of the ``indirectEvents`` after its accounts have been found.
+  package mutating func resolve(_ decided: DecidedOperation) {
+    var hashes: Set<UInt64> = []
+    decided.forEachTerm(Originals()) { if $0.isOfAccount { hashes.insert($0.indexed.hash) } }
+    indirectTerms[decided.sequence] = hashes.sorted()
+    annotatedEvents[decided.sequence] = decided.annotatedEvent
   }
 
   /// Whether it adds anything to the store.
@@ -147,7 +162,8 @@ package struct IndexWindow: Sendable {
     let (sender, receiver) = (RecordRange(payment.sender), RecordRange(payment.receiver))
     let start: Int = hasher.count
     hasher.addType(.detailedPayment)
-    hasher.addAccounts(sender, receiver, payment.currency, in: bytes)
+    hasher.addTransfer(
+      sender, receiver, payment.currency, amount: Int128(payment.amountMinorUnits), in: bytes)
     _ = hasher.addTexts(RecordRange(payment.reference), RecordRange(), in: bytes)
     operations.append(
       Operation(
@@ -168,7 +184,9 @@ package struct IndexWindow: Sendable {
       if kind == .group { hasher.addType(type, isLeg: true) }
       let texts: Range<Int> = hasher.addTexts(step.reference, step.metadata, in: bytes)
       if step.original.isEmpty {
-        hasher.addAccounts(step.sender, step.receiver, step.currency, in: bytes)
+        hasher.addTransfer(
+          step.sender, step.receiver, step.currency,
+          amount: step.balancing == nil ? step.minorUnits : nil, in: bytes)
         if type == .hold { holds.append((step.member, texts)) }
       } else {
         hasher.addOriginal(step.original, in: bytes)
@@ -205,7 +223,7 @@ extension OperationStep.Action {
     case .adjustHold: .adjustHold
     case .void: .void
     case .refund: .refund
-    case .openAccount, .changeAccount, .defineCurrency, .check, .closePeriod: nil
+    case .openAccount, .changeAccount, .defineCurrency, .check, .closePeriod, .annotate: nil
     }
   }
 }

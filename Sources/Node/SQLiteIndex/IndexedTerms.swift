@@ -9,6 +9,8 @@ package struct IndexedTerms: Sendable {
   static let spanShift: UInt64 = 21
   /// The kinds that version 2 of the store does not have.
   static let laterKinds: [SearchTerm.Kind] = [.memberType, .valueDate]
+  /// The store has an account's prefixes up to this depth, which bounds the words of a posting.
+  static let prefixDepthMax: Int = 4
 
   /// Nil for no terms at all, and empty for all keys.
   private let metadataKeys: Set<[UInt8]>?
@@ -38,6 +40,19 @@ package struct IndexedTerms: Sendable {
 extension SearchTerm {
   /// Anybody can make two terms with one hash. That costs a look at a record, and gives no hit.
   package var hash: UInt64 { HashMixer.hash(0..<value.count, in: value.span.bytes, seed: seed) }
+
+  /// The term under which the store has the candidates for this one.
+  package var indexed: SearchTerm {
+    guard kind == .prefix else { return self }
+    return Self.prefixes(of: value).prefix(IndexedTerms.prefixDepthMax).last ?? self
+  }
+
+  /// Returns the hash of an amount's term. `seed` is that of any amount in the same currency.
+  static func hash(amount minorUnits: Int128, seed: UInt64) -> UInt64 {
+    withUnsafeBytes(of: minorUnits.littleEndian) {
+      HashMixer.hash(0..<16, in: $0.bytes, seed: seed)
+    }
+  }
 
   /// The seed with which its value is hashed.
   var seed: UInt64 { Self.seed(kind, key: 0..<key.count, in: key.span.bytes) }

@@ -67,15 +67,16 @@ enum StoreFormat {
       "PRAGMA user_version = \(version)",
     ]
   }
-  /// Releases before 1.5.0 do not index the accounts of rejected captures, voids, adjustments and
-  /// refunds. The table `attempts` has the range of events that were indexed with them. It starts
-  /// anew if such a release has added events, which it can do because the version is the same.
-  static func beginningAttempts(after sequence: EventSequence) -> [String] {
+  /// Releases before 1.5.0 do not index prefixes, amounts, or the accounts of rejected
+  /// references. The table `coverage` has the range of events that were indexed with them. It
+  /// starts anew if such a release has added events, which it can do because the version is the
+  /// same.
+  static func beginningCoverage(after sequence: EventSequence) -> [String] {
     let last: UInt64 = sequence.rawValue
     return [
-      "CREATE TABLE IF NOT EXISTS attempts (id INTEGER PRIMARY KEY, start INTEGER, last INTEGER)",
-      "DELETE FROM attempts WHERE last != \(last)",
-      "INSERT OR IGNORE INTO attempts VALUES (1, \(last), \(last))",
+      "CREATE TABLE IF NOT EXISTS coverage (id INTEGER PRIMARY KEY, start INTEGER, last INTEGER)",
+      "DELETE FROM coverage WHERE last != \(last)",
+      "INSERT OR IGNORE INTO coverage VALUES (1, \(last), \(last))",
     ]
   }
   /// A row of `sums` has the days of one account whose numbers agree above so many bits.
@@ -110,6 +111,22 @@ enum StoreFormat {
     """
     CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,
     PRIMARY KEY (pair, name, code, decimals)) WITHOUT ROWID
+    """,
+  ]
+
+  /// The tables of annotations. A store of an earlier release gets them when it is opened, and
+  /// cannot have missed an annotation, because those need a later feature level.
+  static let annotationTables: [String] = [
+    // The current value of each key of an operation, with the annotation that has set it.
+    """
+    CREATE TABLE IF NOT EXISTS annotations (operation INTEGER, key BLOB, value BLOB,
+    sequence INTEGER, PRIMARY KEY (operation, key)) WITHOUT ROWID
+    """,
+    "CREATE INDEX IF NOT EXISTS newest_annotations ON annotations (operation, sequence)",
+    // Every searchable pair that an operation was ever given.
+    """
+    CREATE TABLE IF NOT EXISTS annotated (key BLOB, value BLOB, operation INTEGER,
+    PRIMARY KEY (key, value, operation)) WITHOUT ROWID
     """,
   ]
 

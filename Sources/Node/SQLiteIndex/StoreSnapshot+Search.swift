@@ -30,14 +30,15 @@ extension StoreSnapshot {
     if try lacksTerms(until: "SELECT sequence FROM converted") {
       usable.removeAll { $0.contains { IndexedTerms.laterKinds.contains($0.kind) } }
     }
-    if try lacksTerms(until: "SELECT start FROM attempts") {
+    if try lacksTerms(until: "SELECT start FROM coverage") {
+      usable.removeAll { $0.contains { $0.kind == .prefix || $0.kind == .amount } }
       // Any rejected operation may concern the account.
       usable = usable.map { $0.contains(where: \.isOfAccount) ? $0 + [.rejected] : $0 }
     }
     if usable.isEmpty { usable = [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] }
     let groups = usable.map { terms in
       let words = terms.map { term in
-        withUnsafeBytes(of: SearchTerm.word(term.hash, at: start)) { Array($0) }
+        withUnsafeBytes(of: SearchTerm.word(term.indexed.hash, at: start)) { Array($0) }
       }
       return Array("(".utf8) + words.joined(separator: "OR ".utf8) + ")".utf8
     }
@@ -53,6 +54,10 @@ extension StoreSnapshot {
       found.append(UInt64(clamping: row.integer(0)))
       return found.count < countMax
     }
+    for pair in clauses.joined() where pair.kind == .metadata {
+      found += try annotated(with: pair, among: span, isAscending: isAscending, countMax: countMax)
+    }
+    found = Array(Set(found).sorted { isAscending ? $0 < $1 : $0 > $1 }.prefix(countMax))
     guard found.allSatisfy(span.contains) else { throw StoreDamage() }
     let last = found.count == countMax ? found.last : nil
     events =

@@ -52,23 +52,21 @@ extension StoreWriter {
     for one in window.operations where one.outcome != .retry {
       rows.begin(one.sequence)
       for place in one.terms { rows.add(hashes[place]) }
-      if one.outcome == .rejected {
-        rows.add(Self.rejected)
-        for attempt in window.attempts[one.sequence] ?? [] {
-          for account in [attempt.sender, attempt.receiver] {
-            for term in SearchTerm.of(account) { rows.add(term.hash) }
-          }
-        }
+      if one.outcome == .rejected { rows.add(Self.rejected) }
+      if one.steps.isEmpty, let more = window.indirectTerms[one.sequence] {
+        for hash in more { rows.add(hash) }
       }
       for leg in one.legs { for hash in inherited[leg] ?? [] { rows.add(hash) } }
-      // The records of captures, voids and refunds do not name their accounts.
-      for place in one.steps where ![.payment, .hold].contains(window.steps[place].type) {
+      for place in one.steps {
         guard let (sender, receiver) = accounts.slots(of: window.steps[place]) else {
           throw DerivedFileProblem.damaged
         }
-        rows.add(accounts.terms[sender].name)
-        rows.add(accounts.terms[receiver].name)
-        rows.add(accounts.terms[sender].currency)
+        let (step, seed): (Entry, UInt64) = (window.steps[place], accounts.terms[sender].amountSeed)
+        rows.add(SearchTerm.hash(amount: step.statedUnits, seed: seed))
+        // The records of captures, voids and refunds do not name their accounts.
+        guard step.type != .payment, step.type != .hold else { continue }
+        for hash in accounts.terms[sender].hashes { rows.add(hash) }
+        for hash in accounts.terms[receiver].hashes { rows.add(hash) }
       }
     }
     try self.add(rows)

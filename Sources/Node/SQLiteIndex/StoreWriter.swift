@@ -77,7 +77,8 @@ package final class StoreWriter: @unchecked Sendable {
     }
     state = try StoreState(in: database)
     guard state.termsMark == terms.mark else { throw StoreDamage() }
-    for text in StoreFormat.beginningAttempts(after: state.sequence) { try database.run(text) }
+    for text in StoreFormat.annotationTables + StoreFormat.beginningCoverage(after: state.sequence)
+    { try database.run(text) }
   }
 
   /// Whether a transaction has written enough to be worth its end.
@@ -126,6 +127,26 @@ package final class StoreWriter: @unchecked Sendable {
     }
   }
 
+  /// Adds the pairs of a window's applied annotations to the operations that they refer to.
+  package func addAnnotations(of window: IndexWindow) throws {
+    for (place, operation) in window.decoded {
+      let sequence: EventSequence = window.operations[place].sequence
+      guard let target = window.annotatedEvents[sequence] else { continue }
+      try begin()
+      for pair in operation.content.metadata?.pairs ?? [] {
+        let row: [Database.Value] = [
+          .blob(pair.key), .blob(pair.value), .integer(Int(target.rawValue)),
+        ]
+        try database.run(
+          "REPLACE INTO annotations (key, value, operation, sequence) VALUES (?, ?, ?, ?)",
+          row + [.integer(Int(sequence.rawValue))])
+        wordByteCount += 3 * (16 + pair.key.count + pair.value.count)
+        guard terms.has(key: pair.key) else { continue }
+        try database.run("REPLACE INTO annotated VALUES (?, ?, ?)", row)
+      }
+    }
+  }
+
   /// Adds a step between two of the ``accounts`` on a day, or with a negative amount takes it back.
   /// `displaced` is its event, if that has a time outside ``usualTimes(of:)``.
   func add(_ units: Int128, between slots: (Int, Int), on day: Day, displaced: EventSequence?) {
@@ -162,7 +183,7 @@ package final class StoreWriter: @unchecked Sendable {
   package func commit() throws {
     try writePending()
     try state.write(to: database)
-    try database.run("UPDATE attempts SET last = ?", [.integer(Int(state.sequence.rawValue))])
+    try database.run("UPDATE coverage SET last = ?", [.integer(Int(state.sequence.rawValue))])
     try database.run("COMMIT")
     (isInTransaction, hasWrittenSums, wordByteCount) = (false, false, 0)
     try files.checkpoint(database)

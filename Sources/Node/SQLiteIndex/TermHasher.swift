@@ -5,6 +5,7 @@ import Books
 /// `DecidedOperation` gives, with which a search checks its candidates; a test compares the two.
 struct TermHasher: Sendable {
   private static let accountSeed: UInt64 = SearchTerm(.account, []).seed
+  private static let prefixSeed: UInt64 = SearchTerm(.prefix, []).seed
   private static let referenceSeed: UInt64 = SearchTerm(.reference, []).seed
   private static let originalSeed: UInt64 = SearchTerm(.original, []).seed
   /// By the number of the kind.
@@ -13,9 +14,9 @@ struct TermHasher: Sendable {
     return (SearchTerm(.type, name.utf8).hash, SearchTerm(.memberType, name.utf8).hash)
   }
 
-  private let terms: IndexedTerms
+  let terms: IndexedTerms
   private(set) var hashes: [UInt64] = []
-  private var lastCurrency: (currency: Currency, hash: UInt64)?
+  private var lastCurrency: (currency: Currency, hash: UInt64, amountSeed: UInt64)?
   private var lastDay: (day: Day, hashes: [UInt64])?
 
   init(_ terms: IndexedTerms) { self.terms = terms }
@@ -29,16 +30,33 @@ struct TermHasher: Sendable {
 
   mutating func addForce() { hashes.append(SearchTerm.forced.hash) }
 
-  mutating func addAccounts(
-    _ sender: RecordRange, _ receiver: RecordRange, _ currency: Currency,
+  /// Adds the terms of a payment or a hold. `amount` is nil if the record has only a maximum.
+  mutating func addTransfer(
+    _ sender: RecordRange, _ receiver: RecordRange, _ currency: Currency, amount: Int128?,
     in bytes: borrowing RawSpan
   ) {
-    hashes.append(HashMixer.hash(sender.range, in: bytes, seed: Self.accountSeed))
-    hashes.append(HashMixer.hash(receiver.range, in: bytes, seed: Self.accountSeed))
+    addAccount(sender.range, in: bytes)
+    addAccount(receiver.range, in: bytes)
     if lastCurrency?.currency != currency {
-      lastCurrency = (currency, SearchTerm(.currency, currency.code.utf8).hash)
+      lastCurrency = (
+        currency, SearchTerm(.currency, currency.code.utf8).hash,
+        SearchTerm(amount: 0, currency).seed
+      )
     }
-    if let lastCurrency { hashes.append(lastCurrency.hash) }
+    guard let lastCurrency else { return }
+    hashes.append(lastCurrency.hash)
+    if let amount { hashes.append(SearchTerm.hash(amount: amount, seed: lastCurrency.amountSeed)) }
+  }
+
+  private mutating func addAccount(_ name: Range<Int>, in bytes: borrowing RawSpan) {
+    hashes.append(HashMixer.hash(name, in: bytes, seed: Self.accountSeed))
+    let end: Int = count + IndexedTerms.prefixDepthMax
+    for offset in name
+    where bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self) == UInt8(ascii: "/")
+      && count < end
+    {
+      hashes.append(HashMixer.hash(name.lowerBound..<offset + 1, in: bytes, seed: Self.prefixSeed))
+    }
   }
 
   mutating func addOriginal(_ id: RecordRange, in bytes: borrowing RawSpan) {
@@ -70,7 +88,7 @@ struct TermHasher: Sendable {
   /// Adds all terms that an operation states itself.
   mutating func add(_ operation: ClientOperation) {
     DecidedOperation(operation, outcome: .applied).forEachTerm(Originals()) {
-      if terms.has($0) { hashes.append($0.hash) }
+      if terms.has($0) { hashes.append($0.indexed.hash) }
     }
   }
 }

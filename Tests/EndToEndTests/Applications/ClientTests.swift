@@ -100,6 +100,27 @@ extension EndToEnd {
       }
     }
 
+    @Test func `limits, annotations and filters reach the node`() async throws {
+      try await withCluster(nodes: 1) { cluster in
+        try await LedgerClient.with(options(cluster.nodes[0])) { client in
+          let hold = LedgerOperation.hold(5, from: "a/1", to: "b").forced()
+          let results = await client.send([
+            .openAccount("a/1").with(spendingLimit: .init(4, per: .month)), hold,
+            .annotate(hold.id, metadata: ["case": "7"]), .payment(1, from: "b", to: "c"),
+            .adjustHold(hold.id, amount: 3).with(expectedAmount: 4),
+          ])
+          #expect(
+            results.map(kind) == repeatElement("applied", count: 4) + ["rejected amount_changed"])
+          #expect(try await client.account("a/1")?.spendingLimit?.spent == 5)
+          let found = try await client.operations(currency: "USD").matching(prefix: "a/", amount: 5)
+            .all
+          #expect(found.map(\.annotations) == [["case": "7"]])
+          let overdrawn = try await client.accounts(currency: "USD").matching(balanceMax: -1).all
+          #expect(overdrawn.map(\.name) == ["b"])
+        }
+      }
+    }
+
     @Test func `a list without entries has the outcomes`() async throws {
       try await withCluster(nodes: 1) { cluster in
         try await LedgerClient.with(options(cluster.nodes[0])) { client in

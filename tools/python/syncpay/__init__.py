@@ -6,6 +6,7 @@ from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unpro
 from .operations import (
     Operation,
     adjust_hold,
+    annotate,
     capture,
     change_account,
     check,
@@ -33,12 +34,13 @@ from .reports import (
     TrialBalance,
     TrialBalanceRow,
 )
+from .values import SpendingLimit
 
 __all__ = [
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
     "Hold", "InDoubt", "Movement", "Movements", "Operation", "Receipt", "Refused", "Rejected",
-    "Statement", "StatementLine", "Sums", "SyncpayError", "Total", "Trial", "TrialBalance",
-    "TrialBalanceRow", "Unavailable", "Unproven", "adjust_hold", "capture", "change_account",
-    "check", "close_period", "define_currency", "group", "hold", "open_account", "payment",
-    "refund", "split", "verify_receipt", "void",
+    "SpendingLimit", "Statement", "StatementLine", "Sums", "SyncpayError", "Total", "Trial",
+    "TrialBalance", "TrialBalanceRow", "Unavailable", "Unproven", "adjust_hold", "annotate",
+    "capture", "change_account", "check", "close_period", "define_currency", "group", "hold",
+    "open_account", "payment", "refund", "split", "verify_receipt", "void",
 ]  # fmt: skip

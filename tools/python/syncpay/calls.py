@@ -13,7 +13,7 @@ from . import sending
 from .answers import Account, Entry, Event, Sums, Trial
 from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
-from .operations import Day, Operation, day_text
+from .operations import Amount, Day, Operation, _exact, day_text
 from .receipts import Receipt, verify_receipt
 from .reports import (
     BalanceRange,
@@ -226,10 +226,18 @@ class Calls:
         currency: str | None = None,
         *,
         metadata: Mapping[str, str] | None = None,
+        state: Literal["open", "frozen", "closed", "receive_only"] | None = None,
+        balance_min: Amount | None = None,
+        balance_max: Amount | None = None,
     ) -> Listing[Account]:
-        """The accounts in the order of their names; with `metadata`, those that have its pairs."""
-        pairs = _pairs(metadata)
-        return self._pages("/v1/accounts", Account.read, prefix=prefix, currency=currency, **pairs)
+        """The accounts that pass all given filters, in the order of their names.
+
+        The bounds of the balance are inclusive, and need a currency.
+        """
+        return self._pages(
+            "/v1/accounts", Account.read, prefix=prefix, currency=currency, state=state,
+            balance_min=_exact(balance_min), balance_max=_exact(balance_max), **_pairs(metadata),
+        )  # fmt: skip
 
     def entries(
         self,
@@ -363,18 +371,22 @@ class Calls:
         value_date_from: Day | None = None,
         value_date_through: Day | None = None,
         only_forced: bool = False,
+        prefix: str | None = None,
+        amount: Amount | None = None,
     ) -> Listing[Event]:
         """The logged operations that pass all given filters, also rejected ones.
 
         Texts match exactly. A group matches by its members too, and an applied capture, void or
         refund by the texts of its hold or payment. `original` is the id of that hold or payment.
         `includes` is like `types`, and also matches members. Both value dates are inclusive.
+        `prefix` selects accounts and must end in "/". `amount` needs a currency.
         """
         included = includes if isinstance(includes, str) else ",".join(includes)
         wanted = types if isinstance(types, str) else ",".join(types)
         return self._pages(
             "/v1/operations", Event.read, reference=reference, original=original, account=account,
             currency=currency, type=wanted or None, status=status, order=order,
+            prefix=prefix, amount=_exact(amount),
             includes=included or None, force="true" if only_forced else None,
             value_date_from=day_text(value_date_from) if value_date_from else None,
             value_date_through=day_text(value_date_through) if value_date_through else None,

@@ -10,7 +10,7 @@ from fractions import Fraction
 from types import EllipsisType
 from typing import Literal
 
-from .values import Fields
+from .values import Fields, SpendingLimit
 
 Amount = Decimal | int | str
 Balancing = Literal["sender", "receiver", "both"]
@@ -67,6 +67,12 @@ def _exact(amount: Amount | None) -> str | None:
     return format(Decimal(amount), "f")
 
 
+def _limit(limit: SpendingLimit | Mapping[str, Amount] | None) -> Fields | None:
+    if isinstance(limit, SpendingLimit):
+        return {"amount": _exact(limit.amount), "per": limit.per}
+    return None if limit is None else {**limit, "amount": _exact(limit.get("amount"))}
+
+
 def _make(kind: str, metadata: Metadata | None = None, **fields: object) -> Operation:
     fields["metadata"] = None if metadata is None else dict(metadata)
     return Operation({"type": kind} | {k: v for k, v in fields.items() if v is not None})
@@ -85,7 +91,7 @@ def payment(
 ) -> Operation:
     """Moves money. With `balancing`, `amount` is the most to move, and may be "all".
 
-    `force` ignores floors, ceilings, and the states frozen and receive_only.
+    `force` ignores all limits, and the states frozen and receive_only.
     """
     return _make(
         "payment", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
@@ -103,12 +109,13 @@ def hold(
     reference: str | None = None,
     metadata: Metadata | None = None,
     balancing: Balancing | None = None,
+    force: bool = False,
 ) -> Operation:
-    """Reserves money."""
+    """Reserves money. `force` ignores limits and blocked accounts."""
     return _make(
         "hold", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
         currency=currency, reference=reference, balancing=balancing,
-        timeout_seconds=timeout_seconds,
+        timeout_seconds=timeout_seconds, force=force or None,
     )  # fmt: skip
 
 
@@ -140,11 +147,17 @@ def adjust_hold(
     timeout_seconds: int | None = None,
     reference: str | None = None,
     metadata: Metadata | None = None,
+    expected_amount: Amount | None = None,
+    force: bool = False,
 ) -> Operation:
-    """Gives an open hold a new total, which includes what was captured, or a timeout from now."""
+    """Gives an open hold a new total, which includes what was captured, or a timeout from now.
+
+    With `expected_amount`, it is rejected unless the hold still has that total.
+    """
     return _make(
         "adjust_hold", metadata, hold=hold, amount=_exact(amount), member=member,
         timeout_seconds=timeout_seconds, reference=reference,
+        expected_amount=_exact(expected_amount), force=force or None,
     )  # fmt: skip
 
 
@@ -173,6 +186,11 @@ def refund(
         "refund", metadata, payment=payment, amount=_exact(amount), member=member,
         reference=reference, force=force or None,
     )  # fmt: skip
+
+
+def annotate(operation: str, metadata: Metadata) -> Operation:
+    """Adds metadata to the applied operation with this id."""
+    return _make("annotate", metadata, operation=operation)
 
 
 def check(
@@ -240,11 +258,12 @@ def open_account(
     floor: Amount | None = None,
     ceiling: Amount | None = None,
     metadata: Metadata | None = None,
+    spending_limit: SpendingLimit | Mapping[str, Amount] | None = None,
 ) -> Operation:
     """Opens an account. `floor` may be "unlimited"."""
     return _make(
         "open_account", metadata, account=account, currency=currency, floor=_exact(floor),
-        ceiling=_exact(ceiling),
+        ceiling=_exact(ceiling), spending_limit=_limit(spending_limit),
     )  # fmt: skip
 
 
@@ -257,8 +276,9 @@ def change_account(
     state: Literal["open", "frozen", "closed", "receive_only"] | None = None,
     metadata: Metadata | None = None,
     expected_version: int | None = None,
+    spending_limit: SpendingLimit | Mapping[str, Amount] | EllipsisType | None = ...,
 ) -> Operation:
-    """Changes what is given. None removes a floor or a ceiling."""
+    """Changes what is given. None removes a floor, a ceiling or a spending limit."""
     made = _make(
         "change_account", metadata, account=account, currency=currency, state=state,
         expected_version=expected_version,
@@ -266,6 +286,8 @@ def change_account(
     for name, limit in (("floor", floor), ("ceiling", ceiling)):
         if not isinstance(limit, EllipsisType):
             made.fields[name] = _exact(limit)
+    if not isinstance(spending_limit, EllipsisType):
+        made.fields["spending_limit"] = _limit(spending_limit)
     return made
 
 

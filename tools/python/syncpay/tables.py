@@ -4,7 +4,7 @@
 import datetime
 from decimal import Decimal
 
-from .values import Fields, exact, optional
+from .values import Fields, SpendingLimit, exact, optional
 
 # The codes of outcomes, by their numbers in receipts.
 OUTCOME_CODES: dict[int, str] = {
@@ -41,6 +41,9 @@ OUTCOME_CODES: dict[int, str] = {
     44: "zone_differs",
     45: "period_changed",
     46: "below_captured",
+    47: "above_spending_limit",
+    48: "amount_changed",
+    49: "operation_unknown",
 }
 # The types of operations, by the kinds of their records.
 RECORD_KINDS: dict[int, str] = {
@@ -56,6 +59,7 @@ RECORD_KINDS: dict[int, str] = {
     19: "group",
     23: "close_period",
     24: "adjust_hold",
+    26: "annotate",
 }
 # The types of postings, by their numbers in receipts.
 POSTING_TYPES: tuple[str, ...] = (
@@ -83,6 +87,10 @@ class _AccountFields:
     @property
     def entry_count(self) -> int:
         return int(self.fields["entry_count"])
+
+    @property
+    def spending_limit(self) -> SpendingLimit | None:
+        return optional(self.fields, "spending_limit", SpendingLimit.read)
 
 
 class _EntryFields:
@@ -248,6 +256,19 @@ class _OperationFields:
         return optional(self.fields, "unchanged_since", int)
 
     @property
+    def expected_amount(self) -> Decimal | None:
+        return optional(self.fields, "expected_amount", exact)
+
+    @property
+    def operation(self) -> str | None:
+        """The id of the annotated operation."""
+        return optional(self.fields, "operation", str)
+
+    @property
+    def spending_limit(self) -> SpendingLimit | None:
+        return optional(self.fields, "spending_limit", SpendingLimit.read)
+
+    @property
     def status(self) -> str:
         return str(self.fields["status"])
 
@@ -287,6 +308,21 @@ class _OperationFields:
     @property
     def refunded_members(self) -> list[Fields] | None:
         return optional(self.fields, "refunded_members", list)
+
+    @property
+    def annotations(self) -> dict[str, str] | None:
+        """In a look-up or a search, the pairs that were added later."""
+        return optional(self.fields, "annotations", dict)
+
+    @property
+    def annotations_truncated(self) -> bool:
+        """Whether only the newest annotations are included."""
+        return bool(self.fields.get("annotations_truncated"))
+
+    @property
+    def annotations_unavailable(self) -> bool:
+        """Whether the index could not supply the annotations."""
+        return bool(self.fields.get("annotations_unavailable"))
 
 
 class _HoldFields:

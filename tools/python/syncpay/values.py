@@ -2,6 +2,8 @@
 
 import re
 from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime
 from decimal import Decimal
 from typing import Any, TypeVar
 
@@ -21,3 +23,21 @@ def exact(text: str) -> Decimal:
 
 def optional(given: Fields, name: str, read: Callable[[Any], Value]) -> Value | None:
     return None if given.get(name) is None else read(given[name])
+
+
+@dataclass(frozen=True)
+class SpendingLimit:
+    """The most that an account may spend in each "day", "week" or "month", in UTC.
+
+    A limit that was read from an account has a Decimal amount, and also `spent` and `resets`.
+    """
+
+    amount: Decimal | int | str
+    per: str
+    spent: Decimal | None = None
+    resets: datetime | None = None
+
+    @classmethod
+    def read(cls, given: Fields) -> "SpendingLimit":
+        resets = optional(given, "resets", datetime.fromisoformat)
+        return cls(exact(given["amount"]), given["per"], optional(given, "spent", exact), resets)

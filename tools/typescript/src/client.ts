@@ -1,4 +1,4 @@
-import type { Decimal } from "./amounts.js";
+import type { Amount, Decimal } from "./amounts.js";
 import * as answers from "./answers.js";
 import { type Refused, SyncpayError, Unproven } from "./errors.js";
 import { type CallOptions, type ClientOptions, Nodes } from "./nodes.js";
@@ -47,6 +47,10 @@ export interface Search extends CallOptions, Period {
   value_date_through?: string;
   /** Only operations with a forced posting. */
   force?: true;
+  /** Only operations of the accounts under this prefix, which must end in "/". */
+  prefix?: string;
+  /** Only operations with a leg of this amount. It needs `currency`. */
+  amount?: Amount;
   status?: "applied" | "rejected";
 }
 
@@ -158,9 +162,17 @@ export class Client {
     });
   }
 
-  /** The accounts in the order of their names; with `metadata`, those that have its pairs. */
+  /** The accounts that pass all given filters, in the order of their names. */
   accounts(
-    options: CallOptions & { prefix?: string; currency?: string; metadata?: answers.Metadata } = {},
+    options: CallOptions & {
+      prefix?: string;
+      currency?: string;
+      metadata?: answers.Metadata;
+      state?: "open" | "frozen" | "closed" | "receive_only";
+      /** The bounds of the balance are inclusive, and need `currency`. */
+      balance_min?: Amount;
+      balance_max?: Amount;
+    } = {},
   ): AsyncGenerator<answers.Account, void, undefined> {
     return pages(this.#nodes, "/v1/accounts", plain(options), answers.account);
   }

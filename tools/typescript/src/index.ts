@@ -26,6 +26,7 @@ export { InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven } from 
 export type { CallOptions, ClientOptions } from "./nodes.js";
 export {
   adjustHold,
+  annotate,
   capture,
   changeAccount,
   check,
@@ -41,4 +42,4 @@ export {
   voidHold,
 } from "./operations.js";
 export { type Receipt, type ReceiptOptions, verifyReceipt } from "./receipts.js";
-export { operationTypes, outcomeCodes, postingTypes } from "./tables.js";
+export { operationTypes, outcomeCodes, postingTypes, type SpendingLimit } from "./tables.js";

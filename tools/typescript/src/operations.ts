@@ -9,7 +9,7 @@ import { requestFields } from "./tables.js";
 /** Fields of related types. They are read too, so that the node refuses them instead of losing them. */
 const misplaced: Record<string, string | undefined> = {
   payment: "timeout_seconds",
-  hold: "force value_date",
+  hold: "value_date",
   adjust_hold: "value_date",
   void: "amount value_date",
 };
@@ -92,9 +92,18 @@ function make(type: string, given: object, extra: unknown): Operation {
   for (const [name, value] of Object.entries(fields)) {
     const isLimit = name === "floor" || name === "ceiling";
     const isWord = value === "all" || (isLimit && (value === null || value === "unlimited"));
-    if ((isLimit || /^amount$|_min$|_max$/.test(name)) && value !== undefined && !isWord) {
+    if (
+      (isLimit || /^(expected_)?amount$|_min$|_max$/.test(name)) &&
+      value !== undefined &&
+      !isWord
+    ) {
       fields[name] = exact(value as Amount);
     }
+  }
+  if (fields.spending_limit) {
+    // A limit that was read from an account also has fields that a request must not have.
+    const { spent: _, resets: __, ...limit } = plain(fields.spending_limit as Fields);
+    fields.spending_limit = { ...limit, amount: exact(limit.amount as Amount) };
   }
   return new Operation(fields, newId());
 }
@@ -110,7 +119,7 @@ interface Dated extends Texts {
 }
 
 interface Posting extends Dated {
-  /** Ignores floors, ceilings and blocked accounts. A capture may exceed or outlast its hold. */
+  /** Ignores limits and blocked accounts. A capture may exceed or outlast its hold. */
   force?: boolean;
 }
 
@@ -121,6 +130,12 @@ interface Transfer {
   amount: Amount;
   currency?: string;
   balancing?: "sender" | "receiver" | "both";
+}
+
+interface Limit {
+  amount: Amount;
+  /** The period in UTC: "day", "week" or "month". */
+  per: string;
 }
 
 interface OfAccount {
@@ -134,7 +149,9 @@ export function payment(fields: Transfer & Posting): Operation {
 }
 
 /** Reserves money. */
-export function hold(fields: Transfer & Texts & { timeout_seconds?: number }): Operation {
+export function hold(
+  fields: Transfer & Texts & { timeout_seconds?: number; force?: boolean },
+): Operation {
   return make("hold", fields, arguments[1]);
 }
 
@@ -147,7 +164,15 @@ export function capture(
 
 /** Gives an open hold a new total, which includes what was captured, or a timeout from now on. */
 export function adjustHold(
-  fields: Texts & { hold: string; member?: number; amount?: Amount; timeout_seconds?: number },
+  fields: Texts & {
+    hold: string;
+    member?: number;
+    amount?: Amount;
+    timeout_seconds?: number;
+    /** The adjustment is rejected unless the hold still has this total. */
+    expected_amount?: Amount;
+    force?: boolean;
+  },
 ): Operation {
   return make("adjust_hold", fields, arguments[1]);
 }
@@ -162,6 +187,11 @@ export function refund(
   fields: Posting & { payment: string; member?: number; amount?: Amount },
 ): Operation {
   return make("refund", fields, arguments[1]);
+}
+
+/** Adds metadata to the applied operation with this id. */
+export function annotate(fields: { operation: string; metadata: Metadata }): Operation {
+  return make("annotate", fields, arguments[1]);
 }
 
 /** A member of a group that rejects the group unless the account meets all that is given. */
@@ -185,16 +215,22 @@ export function group(members: Iterable<Operation>, fields: Dated = {}): Operati
 
 /** Opens an account. `floor` may be "unlimited". */
 export function openAccount(
-  fields: OfAccount & { floor?: Amount; ceiling?: Amount; metadata?: Metadata },
+  fields: OfAccount & {
+    floor?: Amount;
+    ceiling?: Amount;
+    spending_limit?: Limit;
+    metadata?: Metadata;
+  },
 ): Operation {
   return make("open_account", fields, arguments[1]);
 }
 
-/** Changes what is given. Null removes a floor or a ceiling. */
+/** Changes what is given. Null removes a floor, a ceiling or a spending limit. */
 export function changeAccount(
   fields: OfAccount & {
     floor?: Amount | null;
     ceiling?: Amount | null;
+    spending_limit?: Limit | null;
     state?: "open" | "frozen" | "closed" | "receive_only";
     metadata?: Metadata;
     expected_version?: number;

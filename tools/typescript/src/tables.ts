@@ -16,6 +16,7 @@ export const operationTypes = [
   "group",
   "close_period",
   "adjust_hold",
+  "annotate",
 ];
 
 /** The types of postings, and so of entries. */
@@ -63,22 +64,26 @@ export const outcomeCodes = [
   "zone_differs",
   "period_changed",
   "below_captured",
+  "above_spending_limit",
+  "amount_changed",
+  "operation_unknown",
 ];
 
 /** The fields that a request of each type may have, besides `type` and `transaction_id`. */
 export const requestFields: Record<string, string | undefined> = {
-  open_account: "account currency floor ceiling metadata",
-  change_account: "account currency floor ceiling state metadata expected_version",
+  open_account: "account currency floor ceiling metadata spending_limit",
+  change_account: "account currency floor ceiling state metadata expected_version spending_limit",
   define_currency: "currency decimals",
   payment: "sender receiver amount currency reference metadata balancing force value_date",
-  hold: "sender receiver amount currency reference metadata balancing timeout_seconds",
+  hold: "sender receiver amount currency reference metadata balancing force timeout_seconds",
   capture: "hold member amount final reference metadata force value_date",
   void: "hold member reference metadata",
   refund: "payment member amount reference metadata force value_date",
   group: "operations reference metadata value_date",
   check: "account currency entry_count balance_min balance_max available_min available_max",
   close_period: "through unchanged_since",
-  adjust_hold: "hold member amount timeout_seconds reference metadata",
+  adjust_hold: "hold member amount timeout_seconds reference metadata expected_amount force",
+  annotate: "operation metadata",
 };
 
 /** One name in one currency. */
@@ -98,6 +103,17 @@ export interface Account {
   version: number;
   entry_count: number;
   metadata: Metadata;
+  spending_limit?: SpendingLimit | null;
+}
+
+/** The most that an account may spend in each period. */
+export interface SpendingLimit {
+  amount: Decimal;
+  per: string;
+  /** What counts against the limit in the current period. */
+  spent?: Decimal;
+  /** When the next period begins. */
+  resets?: string;
 }
 
 /** The change of one account by one posting, and its sums after that. */
@@ -170,6 +186,10 @@ export interface Trial {
   through?: string;
   zone?: string;
   unchanged_since?: number;
+  expected_amount?: Decimal;
+  /** The id of the annotated operation. */
+  operation?: string;
+  spending_limit?: SpendingLimit | null;
   transaction_id: string;
   status?: string;
   /** applied, or the first rule that the operation breaks. */
@@ -193,6 +213,12 @@ export interface Trial {
   unchecked?: string[];
   refunded?: Decimal;
   refunded_members?: Fields[];
+  /** In a look-up or a search, the pairs that were added later. */
+  annotations?: Metadata;
+  /** Whether only the newest annotations are included. */
+  annotations_truncated?: boolean;
+  /** Whether the index could not supply the annotations. */
+  annotations_unavailable?: boolean;
 }
 
 /** Reserved money. `member` is its position, if a group has made it. */

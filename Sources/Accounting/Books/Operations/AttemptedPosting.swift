@@ -10,6 +10,21 @@ package struct AttemptedPosting: Hashable, Sendable {
   package let receiver: AccountKey
 }
 
+/// The event and the accounts of an annotated operation. All its annotations share them.
+package struct AnnotationTarget: Sendable {
+  fileprivate let sequence: EventSequence
+  fileprivate let accounts: [AttemptedPosting]
+
+  package init(_ target: DecidedOperation) {
+    let postings: [[AccountKey]] = target.steps.map { [$0.sender, $0.receiver] }
+    var seen: Set<[AccountKey]> = [[]]
+    accounts = (postings + target.operation.members.map(\.accounts))
+      .filter { seen.insert($0).inserted }
+      .map { AttemptedPosting(member: nil, sender: $0[0], receiver: $0[$0.count - 1]) }
+    sequence = target.sequence
+  }
+}
+
 extension DecidedOperation {
   /// The legs of a rejected operation whose referenced hold or payment the ledger had found and
   /// allowed. The other legs prove nothing: their client may have guessed an id.
@@ -22,6 +37,16 @@ extension DecidedOperation {
 
   /// The operations that ``takeAttempts(from:raisedToLevel8:)`` needs.
   package var attemptedNames: [StepName] { foundLegs.flatMap(\.content.references).map(\.name) }
+
+  /// The id of the annotated operation, if this is an applied annotation.
+  package var annotatedID: TransactionID? {
+    outcome == .applied ? operation.content.annotation?.target : nil
+  }
+
+  /// Makes an annotation concern the accounts of its target, so that both have the same readers.
+  package mutating func takeTarget(_ target: AnnotationTarget) {
+    (attempts, annotatedEvent) = (target.accounts, target.sequence)
+  }
 
   /// Finds the ``attempts`` of a rejected operation. Below feature level 8 only adjustments have
   /// any, so that searches over the logs of earlier releases keep their documented results.

@@ -39,8 +39,11 @@ package struct DecidedOperation: Sendable {
   /// keeps only the receivers' entries, whose sums then mean nothing.
   package var entries: [NamedEntry]
   /// The postings that a rejected capture, void, adjustment or refund would have made. It is empty
-  /// until ``takeAttempts(from:raisedToLevel8:)`` is called.
+  /// until ``takeAttempts(from:raisedToLevel8:)`` is called. For an applied annotation, it has the
+  /// accounts of the annotated operation instead.
   package var attempts: [AttemptedPosting] = []
+  /// The event that an applied annotation refers to, once ``takeTarget(_:)`` has been called.
+  package internal(set) var annotatedEvent: EventSequence?
   /// The account of the referenced hold or payment that caused the rejection, if one did.
   package internal(set) var faultyAccount: AccountKey?
   /// Whether the request was a retry.

@@ -49,6 +49,36 @@ package struct OperationFilter: Hashable, Sendable {
     return !terms.isEmpty
   }
 
+  /// Adds the filter for a prefix of accounts. Returns false unless the prefix ends in `/`.
+  package mutating func require(prefix: [UInt8]) -> Bool {
+    require(.prefix, prefix)
+    return prefix.last == UInt8(ascii: "/")
+  }
+
+  /// Adds the filter for an amount in a currency whose decimals are not known. Returns false if
+  /// the text is not an amount of zero or more.
+  package mutating func require(amount text: String, in code: String) -> Bool {
+    let digits: [UInt8] = Amount.withoutLeadingZeros(Array(text.utf8))
+    let terms: [SearchTerm] = (0...Currency.exponentMax).compactMap { decimals in
+      guard let currency = Currency(code: code.utf8, exponent: decimals),
+        let units = try? Amount.signedMinorUnits(of: digits, in: currency), units >= 0
+      else { return nil }
+      return SearchTerm(amount: units, currency)
+    }
+    if !terms.isEmpty { clauses.append(terms) }
+    return !terms.isEmpty
+  }
+
+  /// The metadata pairs that an operation must have itself, or through its annotations.
+  package var pairs: [SearchTerm] { clauses.joined().filter { $0.kind == .metadata } }
+
+  /// Returns the filter that remains for an operation whose annotations have these pairs.
+  package func without(_ annotated: [SearchTerm]) -> OperationFilter {
+    var rest: OperationFilter = self
+    for pair in annotated { rest.clauses.removeAll { $0.contains(pair) } }
+    return rest
+  }
+
   /// Whether ``matches(_:_:seenWith:)`` reads originals.
   package var hasTexts: Bool { clauses.contains { $0[0].isText } }
 

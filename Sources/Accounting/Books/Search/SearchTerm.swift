@@ -5,7 +5,7 @@ package struct SearchTerm: Hashable, Sendable {
   /// HAZARD: stored indexes have hashes of these numbers.
   package enum Kind: UInt8, Sendable {
     case reference, metadata, original, account, currency, type, status, memberType, valueDate
-    case force
+    case force, prefix, amount
   }
 
   /// The values of the kind `type`.
@@ -22,7 +22,7 @@ package struct SearchTerm: Hashable, Sendable {
   package static let rejected = SearchTerm(.status, "rejected".utf8)
 
   package let kind: Kind
-  /// Of metadata; empty otherwise.
+  /// The key of a metadata pair, or the currency of an amount. Other terms have an empty key.
   package let key: [UInt8]
   package let value: [UInt8]
 
@@ -34,6 +34,18 @@ package struct SearchTerm: Hashable, Sendable {
     self.init(.valueDate, "\(blockSize) \(number / blockSize)".utf8)
   }
 
+  /// Creates the term of an amount. Its value is the minor units as 16 little-endian bytes.
+  package init(amount minorUnits: Int128, _ currency: Currency) {
+    self.init(
+      .amount, key: currency.code.utf8 + [UInt8(currency.exponent)],
+      withUnsafeBytes(of: minorUnits.littleEndian) { [UInt8]($0) })
+  }
+
+  /// Returns a term for each prefix of an account's name that ends in `/`, the shortest first.
+  package static func prefixes(of name: [UInt8]) -> [SearchTerm] {
+    name.indices.filter { name[$0] == UInt8(ascii: "/") }.map { SearchTerm(.prefix, name[...$0]) }
+  }
+
   /// The terms of a value date.
   package static func of(_ valueDate: Day) -> [SearchTerm] {
     dayBlockSizes.map { SearchTerm(valueDate: valueDate.number, blockSize: $0) }
@@ -42,13 +54,14 @@ package struct SearchTerm: Hashable, Sendable {
   /// The terms of an account that an operation concerns.
   package static func of(_ account: AccountKey) -> [SearchTerm] {
     [SearchTerm(.account, account.name), SearchTerm(.currency, account.currency.code.utf8)]
+      + prefixes(of: account.name)
   }
 
   /// Whether captures, voids and refunds take it over from their originals.
   package var isText: Bool { kind == .reference || kind == .metadata }
 
-  /// Whether it follows from the accounts that an operation concerns.
-  package var isOfAccount: Bool { kind == .account || kind == .currency }
+  /// Whether the term depends on the accounts that an operation concerns.
+  package var isOfAccount: Bool { [.account, .currency, .prefix, .amount].contains(kind) }
 
   /// The terms of the reference and the metadata that an operation or a member states itself.
   package static func forEachText(of content: any OperationContent, _ take: (SearchTerm) -> Void) {
@@ -71,6 +84,25 @@ package struct OperationSight {
 }
 
 extension DecidedOperation {
+  /// Calls `take` with the amount of each posting, or without postings with each exact amount that
+  /// was requested. `take` also gets the position of the leg.
+  private func forEachAmount(_ take: (Int128, Currency, _ member: Int?) -> Void) {
+    for step in entries where step.entry.side == .credit {
+      take(step.entry.statedUnits, step.sender.currency, step.entry.step?.member)
+    }
+    guard entries.isEmpty else { return }
+    let legs: [any OperationContent] = operation.members
+    for (position, leg) in legs.enumerated() {
+      guard let asked = leg.transfer, asked.balancing == nil else { continue }
+      take(asked.minorUnits, asked.sender.currency, position)
+    }
+    for attempt in attempts {
+      let currency: Currency = attempt.sender.currency
+      guard let units = legs[attempt.member ?? 0].amount?.minorUnits(of: currency) else { continue }
+      take(units, currency, attempt.member)
+    }
+  }
+
   /// Calls `take` with each search term, perhaps several times. The index, the node's check of its
   /// hits and the audit all get their terms here.
   package func forEachTerm(
@@ -86,6 +118,10 @@ extension DecidedOperation {
       for term in SearchTerm.of(account) { take(term) }
       return false
     }
+    forEachAmount { units, currency, member in
+      guard member.map(sight.hiddenMembers.contains) != true else { return }
+      take(SearchTerm(amount: units, currency))
+    }
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
     for (place, member) in operation.members.enumerated()
     where !sight.hiddenMembers.contains(place) {
@@ -94,7 +130,7 @@ extension DecidedOperation {
       SearchTerm.forEachText(of: member, take)
       for reference in member.references {
         take(SearchTerm(.original, reference.id.bytes))
-        guard rejection == nil else { continue }
+        guard rejection == nil, member.annotation == nil else { continue }
         for source in originals.sources(of: reference.name, for: sight.originals) {
           SearchTerm.forEachText(of: source, take)
         }

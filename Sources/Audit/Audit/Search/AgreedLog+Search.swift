@@ -18,7 +18,10 @@ extension AgreedLog {
     var undecided: [(decided: DecidedOperation, event: FoundEvent)] = []
     var relaxed: OperationFilter = filter
     relaxed.clauses.removeAll { $0.contains(where: \.isOfAccount) }
-    let end = try replay(through: committed, listing: .stepped) {
+    var annotations: AnnotationSearch = try AnnotationSearch(filter, in: self)
+    // The record of a balancing payment has only its maximum, so its amount needs its entries.
+    let hasAmount: Bool = filter.clauses.joined().contains { $0.kind == .amount }
+    let end = try replay(through: committed, listing: hasAmount ? .all : .stepped) {
       header, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
@@ -26,7 +29,7 @@ extension AgreedLog {
           let place = base.place(header.index)
         else { continue }
         let stamp = event.stamp(in: records)
-        let decided = DecidedOperation(
+        var decided = DecidedOperation(
           operation, sequence: event.sequence, outcome: .init(event.outcome.rejection),
           entries: ledger.entries(of: event))
         var hasText = false
@@ -34,23 +37,30 @@ extension AgreedLog {
           decided.forEachTerm(originals) { hasText = hasText || texts.contains($0) }
         }
         if hasText { originals.add([operation]) }
+        func makeEvent(_ ledger: borrowing LedgerState) -> FoundEvent {
+          var record = ByteWriter()
+          operation.encode(stamp: stamp, into: &record)
+          return FoundEvent(
+            sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
+            stamp: stamp, record: record.bytes, outcome: event.outcome.code,
+            row: EventRow(event, ledger))
+        }
+        annotations.take(&decided, at: stamp.correctedNanoseconds, originals) { makeEvent(ledger) }
         guard filter.includes(stamp.correctedNanoseconds) else { continue }
         let isMatch: Bool = filter.matches(decided, originals)
         guard isMatch || !decided.attemptedNames.isEmpty && relaxed.matches(decided, originals)
         else { continue }
-        var record = ByteWriter()
-        operation.encode(stamp: stamp, into: &record)
-        let one = FoundEvent(
-          sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
-          stamp: stamp, record: record.bytes, outcome: event.outcome.code,
-          row: EventRow(event, ledger))
-        if isMatch { found.append(one) } else { undecided.append((decided, one)) }
+        if isMatch {
+          found.append(makeEvent(ledger))
+        } else {
+          undecided.append((decided, makeEvent(ledger)))
+        }
       }
       if newestFirst, found.count / 2 > limit {
         found.removeFirst(found.count - limit)
         undecided.removeAll { $0.event.sequence < found[0].sequence }
       }
-      return !newestFirst && found.count >= limit ? .stop : .proceed
+      return !newestFirst && found.count >= limit && !annotations.isWaiting ? .stop : .proceed
     }
     if newestFirst || found.count < limit { try requireEnd() }
     let referenced: Originals = try self.originals(
@@ -61,6 +71,7 @@ extension AgreedLog {
       decided.takeAttempts(from: referenced, raisedToLevel8: end.state.cluster.raisedToLevel8)
       if filter.matches(decided, originals) { found.append(event) }
     }
+    found += annotations.found
     found.sort { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
     return Array(found.prefix(limit))
   }

@@ -154,14 +154,17 @@ extension Reordering {
     let failure: ReplayResults.Result = isRejected ? other.all[counterpart(index)] : log.all[index]
     let operation: ClientOperation = operations.operation(index)
     let member: any OperationContent = operation.members[Int(failure.member)]
-    if [.holdUnknown, .paymentUnknown].contains(failure.code), let id = member.references.first?.id
-    {
-      let original: String = "its \(failure.code == .holdUnknown ? "hold" : "payment") \(id.text)"
+    let rejection: Rejection = Rejection(failure.code)
+    if rejection.isOfUnknownReference, let id = member.references.first?.id {
+      let original: String = "its \(rejection.field ?? "") \(id.text)"
       guard isRejected else { return "\(original) is applied before it" }
       return rejected.contains(id) ? "\(original) is rejected" : "it comes before \(original)"
     }
     if failure.code == .periodClosed, let day = operation.valueDate {
       return "\(day) is \(isRejected ? "already" : "not yet") closed"
+    }
+    if failure.code == .aboveSpendingLimit {
+      return "the sender's spending limit is \(isRejected ? "already" : "not") used up"
     }
     let logged: Int = operations.batch(of: index)
     let replayed: Int = partition(batchEnds.count) { batchEnds[$0] <= positions[index] }

@@ -17,7 +17,7 @@ package struct SearchOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Only those with this pair. Repeatable.", valueName: "key=value"))
   private var metadata: [String] = []
 
-  @Option(help: ArgumentHelp("Only those that name this hold or payment.", valueName: "id"))
+  @Option(help: ArgumentHelp("Only those that refer to this operation.", valueName: "id"))
   private var original: String?
 
   @Option(help: "An account's name.")
@@ -25,6 +25,12 @@ package struct SearchOptions: ParsableArguments {
 
   @Option(help: "Only those in this currency.", transform: { $0.uppercased() })
   private var currency: String?
+
+  @Option(help: "Only those of accounts with this prefix, which must end in /.")
+  private var prefix: String?
+
+  @Option(help: "Only those with a leg of this amount. It needs --currency.")
+  private var amount: String?
 
   @Option(help: "Only these types, with commas between them.")
   private var type: String?
@@ -63,7 +69,8 @@ package struct SearchOptions: ParsableArguments {
   package func query() throws -> [(String, String?)] {
     let named: [(String, String?)] = [
       ("reference", reference), ("original", original), ("account", account),
-      ("currency", currency), ("force", force ? "true" : nil),
+      ("currency", currency), ("force", force ? "true" : nil), ("prefix", prefix),
+      ("amount", amount),
       ("type", type), ("status", status), ("from", from), ("to", end.text), ("includes", includes),
       ("value_date_from", valueDateFrom?.description),
       ("value_date_through", valueDateThrough?.description),
@@ -108,6 +115,12 @@ package struct SearchOptions: ParsableArguments {
     (filter.from, filter.to) = (try from.map(time), try end.text.map(time))
     guard [nil, "applied", "rejected"].contains(status) else {
       throw ValidationError("--status must be applied or rejected.")
+    }
+    if let prefix, !filter.require(prefix: Array(prefix.utf8)) {
+      throw ValidationError("--prefix must end in /, as in wallets/.")
+    }
+    if let amount, !filter.require(amount: amount, in: currency ?? "") {
+      throw ValidationError("--amount must be an amount such as 19.99, and needs --currency.")
     }
     if let type, !filter.require(types: type) {
       throw ValidationError("--type must be among \(SearchTerm.typeNames.joined(separator: ", ")).")

@@ -70,7 +70,9 @@ struct ReadOptions: ParsableArguments {
       } while cursor != nil && count < limit
     }
     let isDated: Bool = !columns.contains("value_date") && rows.contains { $0["value_date"] != nil }
-    if !rows.isEmpty { nodes.show(rows, columns: columns, ifPresent: ["value_date", "force"]) }
+    if !rows.isEmpty {
+      nodes.show(rows, columns: columns, ifPresent: ["value_date", "force", "operation"])
+    }
     if isDated { Terminal.note(Self.backdatedNote) }
     if count == 0 { Terminal.note("No \(name).") }
     if cursor != nil { Terminal.note("There may be more; raise --limit.") }
@@ -126,7 +128,7 @@ struct AccountsShow: OperatorCommand {
     let width = members.map(\.name.count).max() ?? 0
     for member in members {
       let gap = String(repeating: " ", count: width + 2 - member.name.count)
-      Terminal.line((member.name + gap + member.value.cell).printable)
+      Terminal.line((member.name + gap + member.cell).printable)
     }
     if let entries = body["entries"]?.elements, !entries.isEmpty {
       Terminal.line("These entries may have been made before or after that time:")
@@ -155,13 +157,31 @@ struct AccountsList: OperatorCommand {
   @Option(help: ArgumentHelp("Only accounts with this pair. Repeatable.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @Option(help: "Only accounts in this state: open, receive_only, frozen or closed.")
+  var state: String?
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp(
+      "Only balances of at least this amount. It needs --currency.", valueName: "amount"))
+  var balanceMin: String?
+
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp(
+      "Only balances of at most this amount. It needs --currency.", valueName: "amount"))
+  var balanceMax: String?
+
   @Option(help: "Most accounts to show.")
   var limit = 1000
 
   func perform() async throws {
     try await reading.list(
       "accounts", "/v1/accounts",
-      [("prefix", prefix), ("currency", currency), ("containing", containing)]
+      [
+        ("prefix", prefix), ("currency", currency), ("containing", containing), ("state", state),
+        ("balance_min", balanceMin), ("balance_max", balanceMax),
+      ]
         + SearchOptions.query(metadata: metadata), limit: limit,
       columns: ["account", "currency", "balance", "available", "floor", "ceiling", "state"])
   }

@@ -48,6 +48,14 @@ struct AccountLimits: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
+      "The most it may spend in each period: an amount, or 'none'.", valueName: "amount"))
+  var spendingLimit: String?
+
+  @Option(help: "The period of the spending limit, in UTC: day, week or month.")
+  var per: String?
+
+  @Option(
+    help: ArgumentHelp(
       "A pair of texts; all given pairs replace the earlier ones. Repeatable. They can never be"
         + " erased from the log.", valueName: "key=value"))
   var metadata: [String] = []
@@ -57,7 +65,14 @@ struct AccountLimits: ParsableArguments {
   func validate() throws { _ = try fields() }
 
   func fields() throws -> [(String, JSONDocument?)] {
-    [
+    guard (spendingLimit ?? "none" == "none") == (per == nil) else {
+      throw ValidationError("pass --spending-limit AMOUNT together with --per day, week or month.")
+    }
+    let limit: JSONDocument? = spendingLimit.map { amount in
+      per.map { ["amount": .string(amount), "per": .string($0)] } ?? .null
+    }
+    return [
+      ("spending_limit", limit),
       ("floor", floor.map { $0 == "rule" ? .null : .string($0) }),
       ("ceiling", ceiling.map { $0 == "none" ? .null : .string($0) }),
       ("metadata", try JSONDocument(metadata: metadata)),
@@ -114,7 +129,7 @@ struct AccountsSet: OperatorCommand {
 
   func validate() throws {
     guard try limits.fields().contains(where: { $0.1 != nil }) else {
-      throw ValidationError("give --floor, --ceiling or --metadata.")
+      throw ValidationError("give --floor, --ceiling, --spending-limit or --metadata.")
     }
   }
 

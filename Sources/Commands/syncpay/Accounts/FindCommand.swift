@@ -74,6 +74,7 @@ struct FindCommand: OperatorCommand {
         ("receiver", step["receiver"]), ("amount", step["amount"]), ("currency", step["currency"]),
         ("value_date", operation["value_date"]), ("principal", operation["principal"]),
         ("reference", step["reference"] ?? operation["reference"]), ("force", step["force"]),
+        ("operation", step["operation"]),
       ])
     }
   }

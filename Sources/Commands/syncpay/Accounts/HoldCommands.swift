@@ -34,6 +34,7 @@ struct HoldCommand: OperatorCommand {
       "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
+  @OptionGroup var force: ForceOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
@@ -45,6 +46,7 @@ struct HoldCommand: OperatorCommand {
     try await operation.make(
       "POST", "/v1/holds",
       texts.map { ($0, $1.map(JSONDocument.string)) } + [
+        force.field,
         ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
         ("metadata", try JSONDocument(metadata: metadata)),
       ], amounts: amounts)
@@ -84,9 +86,9 @@ struct StepTexts: ParsableArguments {
   }
 }
 
-/// The option that forces a payment, a capture or a refund.
+/// The option that forces a posting.
 struct ForceOption: ParsableArguments {
-  @Flag(help: "Ignore floors, ceilings, and the states frozen and receive_only.")
+  @Flag(help: "Ignore all limits, and the states frozen and receive_only.")
   var force: Bool = false
 
   var field: (String, JSONDocument?) { ("force", force ? .bool(true) : nil) }
@@ -106,7 +108,11 @@ struct AdjustCommand: OperatorCommand {
   @Option(help: "Seconds from now after which the hold expires.")
   var timeoutSeconds: UInt32?
 
+  @Option(help: "Adjust the hold only if this is still its total.")
+  var expectedAmount: String?
+
   @OptionGroup var texts: StepTexts
+  @OptionGroup var force: ForceOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
@@ -118,6 +124,7 @@ struct AdjustCommand: OperatorCommand {
 
   func perform() async throws {
     let fields: [(String, JSONDocument?)] = [
+      force.field, ("expected_amount", expectedAmount.map { .string($0) }),
       hold.field, ("amount", amount.map { .string($0) }),
       ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
     ]

@@ -82,7 +82,7 @@ extension NodeOptions {
       !shown.contains($0.name) && !["error", "field", "operations"].contains($0.name)
     }
     func words(_ fields: [JSONDocument.Member]) -> String {
-      fields.map { "\($0.name) \($0.value.cell)" }.joined(separator: ", ").printable
+      fields.map { "\($0.name) \($0.cell)" }.joined(separator: ", ").printable
     }
     if !fields.isEmpty { Terminal.line("  " + words(fields)) }
     for (place, member) in (answer["operations"]?.elements ?? []).enumerated() {
@@ -113,6 +113,18 @@ extension NodeOptions {
     var table = TextTable(columns.map { .init($0, numbers.contains($0) ? .right : .left) })
     for row in rows { table.add(columns.map { (row[$0]?.cell ?? "-").printable }) }
     Terminal.show(table)
+  }
+}
+
+extension JSONDocument.Member {
+  /// The value for people. A spending limit is put into words.
+  var cell: String {
+    guard name == SpendingLimit.fieldName, let amount = value["amount"], let per = value["per"]
+    else { return value.cell }
+    let use: String? = value["spent"].map {
+      ", \($0.cell) spent, resets \(value["resets"]?.cell ?? "")"
+    }
+    return "\(amount.cell) per \(per.cell)" + (use ?? "")
   }
 }
 

@@ -30,9 +30,13 @@ struct TypedFields {
     for case .string(let name)? in ["sender", "receiver", "account"].map({ operation[$0] }) {
       Self.warn(ofName: name)
     }
-    for name in ["amount", "floor", "ceiling"] + CheckOperation.fields.dropFirst().map(\.name) {
+    let names: [String] =
+      ["amount", "expected_amount", "floor", "ceiling"]
+      + CheckOperation.fields.dropFirst().map(\.name)
+    for path in names.map({ [$0] }) + [[SpendingLimit.fieldName, "amount"]] {
+      let value: JSONDocument? = path.reduce(Optional(operation)) { $0?[$1] }
       // The node says what is wrong with any other text.
-      guard case .string(let typed)? = operation[name], let amount = AmountText(Array(typed.utf8))
+      guard case .string(let typed)? = value, let amount = AmountText(Array(typed.utf8))
       else { continue }
       // Mostly the currency does not matter.
       var number = try? amount.number(in: "", mark: mark)
@@ -42,7 +46,7 @@ struct TypedFields {
           throw CommandFailure(.usage, error.message + " Nothing was sent.")
         }
       }
-      checked = checked.setting([name], to: .string(String(decoding: number ?? [], as: UTF8.self)))
+      checked = checked.setting(path, to: .string(String(decoding: number ?? [], as: UTF8.self)))
     }
     guard let members = operation["operations"]?.elements else { return checked }
     var all: [JSONDocument] = []

@@ -41,11 +41,10 @@ struct AccessSet: OperatorCommand {
     commandName: "set",
     abstract: "Replace the rules of a principal.",
     discussion: """
-      A rule is a role: pay, read:balance, read:events, accounts, capture, force, audit, backup, \
-      operate, member, policy, access. The first five may be limited to accounts: pay=shop/ allows \
-      payments from all accounts that begin with 'shop/'. Without rules, the principal and its \
-      API keys are \
-      removed.
+      A rule is a role: pay, read:balance, read:events, accounts, open, capture, annotate, force, \
+      audit, backup, operate, member, policy, access. The first seven may be limited to accounts: \
+      pay=shop/ allows payments from all accounts that begin with 'shop/'. Without rules, the \
+      principal and its API keys are removed.
 
       Example: syncpay access set shop pay=shop/ read:balance=shop/
       """)

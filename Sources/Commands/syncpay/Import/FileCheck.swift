@@ -54,7 +54,9 @@ final class FileCheck {
     var unlimited: AccountTerms = AccountTerms()
     unlimited.floor = .unlimited
     for key in accounts.hidden { forecast.add(key, AccountSums(), unlimited) }
-    for (key, account) in accounts.existing { forecast.add(key, account.sums, account.terms) }
+    for (key, account) in accounts.existing {
+      forecast.add(key, account.sums, account.terms, allowance: account.allowance)
+    }
     findings.uncheckedCount = accounts.hidden.count
     if !lacksAccounts { findings.opened = accounts.missing.intersection(keys).sorted() }
     try await read(&file, sender)
@@ -156,7 +158,8 @@ final class FileCheck {
     }
     switch known {
     case .applied: return .new
-    case .unknownAccount, .accountFrozen, .accountClosed, .insufficientFunds, .aboveCeiling:
+    case .unknownAccount, .accountFrozen, .accountClosed, .insufficientFunds, .aboveCeiling,
+      .aboveSpendingLimit:
       return .stoppedByAccount(known)
     case .idReused: return .problem(code: code, reason: "the ledger has the id with other contents")
     case .periodClosed: return .problem(code: code, reason: "the day is closed")

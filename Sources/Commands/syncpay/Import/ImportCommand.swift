@@ -197,7 +197,9 @@ struct ImportCommand: OperatorCommand {
   }
 
   private func advice(on findings: LedgerFindings) -> String {
-    let breaksLimits: Bool = [.insufficientFunds, .aboveCeiling, .accountFrozen].contains(
+    let breaksLimits: Bool = [
+      .insufficientFunds, .aboveCeiling, .aboveSpendingLimit, .accountFrozen,
+    ].contains(
       where: findings.has)
     return (findings.has(.unknownAccount) ? " --open-accounts opens the missing accounts." : "")
       + (breaksLimits

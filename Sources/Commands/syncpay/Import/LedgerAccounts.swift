@@ -8,6 +8,7 @@ struct LedgerAccounts {
   struct Account: Equatable {
     var sums: AccountSums = AccountSums()
     var terms: AccountTerms = AccountTerms()
+    var allowance: Allowance?
   }
 
   /// A page of the list of accounts takes a node about as long as so many single reads.
@@ -92,8 +93,8 @@ struct LedgerAccounts {
 extension LedgerAccounts.Account {
   /// Reads an account as a node reports it.
   init(_ json: JSONDocument, _ currency: Currency) throws(CommandFailure) {
-    func units(_ name: String) -> Int128? {
-      json[name]?.text.flatMap { Amount.units(of: $0, decimals: currency.exponent) }
+    func units(_ name: String, in object: JSONDocument? = nil) -> Int128? {
+      (object ?? json)[name]?.text.flatMap { Amount.units(of: $0, decimals: currency.exponent) }
     }
     guard let balance = units("balance"), let heldIn = units("held_in"),
       let heldOut = units("held_out"),
@@ -105,6 +106,12 @@ extension LedgerAccounts.Account {
     (terms.status, terms.ceiling) = (status, units("ceiling"))
     terms.floor =
       json["floor"] == "unlimited" ? .unlimited : units("floor").map { .amount($0) } ?? .byRule
+    guard let limit = json[SpendingLimit.fieldName], let most = units("amount", in: limit),
+      let period = SpendingPeriod.allCases.first(where: { $0.name == limit["per"]?.text })
+    else { return }
+    allowance = Allowance(
+      SpendingLimit(max(most, 0), per: period), today: .first, eras: EraStarts())
+    allowance?.spent = max(units("spent", in: limit) ?? 0, 0)
   }
 }
 

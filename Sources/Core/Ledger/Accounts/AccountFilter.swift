@@ -5,6 +5,10 @@ package struct AccountFilter: Sendable {
   private let currency: Currency?
   /// With small letters.
   private let part: [UInt8]
+  /// The state that an account must have, or nil for any.
+  package var status: AccountStatus?
+  /// The balances that pass, in minor units.
+  package var balances: ClosedRange<Int128> = .min ... .max
 
   /// `part` may be anywhere in a name. The case of ASCII letters does not count.
   package init(currency: Currency? = nil, containing part: [UInt8] = []) {
@@ -13,7 +17,11 @@ package struct AccountFilter: Sendable {
 
   private static func small(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte | 32 : byte }
 
-  package func passes(_ name: some RandomAccessCollection<UInt8>, _ found: Currency) -> Bool {
+  package func passes(
+    _ name: some RandomAccessCollection<UInt8>, _ found: Currency, _ state: AccountState
+  ) -> Bool {
+    guard status ?? state.terms.status == state.terms.status, balances.contains(state.sums.balance)
+    else { return false }
     guard currency ?? found == found, name.count >= part.count else { return false }
     guard let first = part.first else { return true }
     return name.indices.dropLast(part.count - 1).contains { start in

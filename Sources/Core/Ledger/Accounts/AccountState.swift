@@ -8,6 +8,8 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
   package internal(set) var terms = AccountTerms()
   /// Number of open holds from or to it. A hold may reserve nothing.
   package internal(set) var openHoldCount: UInt32 = 0
+  /// The spending limit with what has been spent, or nil if the account has no limit.
+  package internal(set) var allowance: Allowance?
 
   /// Rejects an account whose state does not allow the step.
   func checkOpen(as party: FaultyField, for step: OperationStep) throws(Rejection) {

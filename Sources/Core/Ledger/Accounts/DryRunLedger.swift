@@ -76,7 +76,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
 }
 
 extension LedgerState {
-  /// Applies an operation as the next event, at the time of the last batch.
+  /// Applies an operation as the next event, at the time of the excerpt.
   fileprivate mutating func dryRun(
     _ operation: ClientOperation, _ overlay: inout Overlay
   ) -> Outcome {

@@ -35,15 +35,18 @@ package struct DryRunPlan: Sendable {
     guard steps.count <= Self.stepCountMax else { return false }
     numbers = Set(steps.flatMap { [$0.sender, $0.receiver] }).sorted()
     names.formUnion(found.values.lazy.flatMap { $0.payment?.accounts ?? [] })
-    originals = found.mapValues { Original(sequence: $0.sequence, payment: $0.payment) }
+    originals = found.mapValues {
+      Original(sequence: $0.sequence, payment: $0.payment, fingerprint: $0.fingerprint)
+    }
     return true
   }
 
   /// Number of the ids and accounts that the ledger looks up for it.
   package var lookupCount: Int { operations.count + names.count + numbers.count }
 
-  /// Copies what the operations can touch, as it is now.
-  package func excerpt(of ledger: borrowing LedgerState) -> LedgerExcerpt {
+  /// Copies what the operations can touch, as it is now. Spending limits follow `now`, which is
+  /// a corrected time in nanoseconds since 1970.
+  package func excerpt(of ledger: borrowing LedgerState, at now: Int64) -> LedgerExcerpt {
     var accounts: [LedgerExcerpt.Account] = []
     accounts.reserveCapacity(names.count + numbers.count)
     for key in names {
@@ -60,7 +63,7 @@ package struct DryRunPlan: Sendable {
     return LedgerExcerpt(
       accounts: accounts, ids: ids, steps: originals.isEmpty ? nil : ledger.stepArchive,
       currencies: ledger.currencyList, turnovers: ledger.turnovers, cluster: ledger.cluster,
-      time: ledger.batchTime,
+      time: BatchTime(corrected: now, proven: ledger.batchTime.proven),
       lastSequence: ledger.lastSequence, accountCount: ledger.accounts.count,
       openHoldCount: ledger.steps.openHoldCount, seed: ledger.transactions.seed)
   }

@@ -43,7 +43,14 @@ package struct AccountBranch: Hashable, Sendable {
 extension LedgerState {
   /// The state of an account; nil if it does not exist.
   package func state(of key: AccountKey) -> AccountState? {
-    accounts.find(key.name, key.currency).map { accounts.state($0) }
+    accounts.find(key.name, key.currency).map { shownState($0) }
+  }
+
+  /// Returns an account's state for readers, who only have to advance its allowance to their day.
+  private func shownState(_ number: Int) -> AccountState {
+    var state: AccountState = accounts.state(number)
+    state.allowance?.catchUp(with: cluster.eras)
+    return state
   }
 
   /// An entry with the accounts of its step; nil if only its record names them.
@@ -78,12 +85,13 @@ extension LedgerState {
         return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
       } _: { number in
         guard accounts.name(number).starts(with: prefix) else { return false }
-        let isWanted = filter.passes(accounts.name(number), accounts.currency(number))
+        let isWanted = filter.passes(
+          accounts.name(number), accounts.currency(number), accounts.stateWithoutAllowance(number))
         if isWanted && page.count == limit || visitedCount == visitedCountMax {
           next = accounts.key(last)
           return false
         }
-        if isWanted { page.append((accounts.key(number), accounts.state(number))) }
+        if isWanted { page.append((accounts.key(number), shownState(number))) }
         (visitedCount, last) = (visitedCount + 1, number)
         return true
       }
@@ -101,7 +109,7 @@ extension LedgerState {
       let place = partition(totals.count) { totals[$0].currency < currency }
       guard place < totals.count else { continue }
       totals[place].accountCount += 1
-      totals[place].sums.add(accounts.state(number).sums)
+      totals[place].sums.add(accounts.stateWithoutAllowance(number).sums)
     }
     return totals.filter { $0.accountCount > 0 }
   }
@@ -147,7 +155,7 @@ extension LedgerState {
       let name = accounts.name(number)
       let place = partition(empty.count) { !name.lexicographicallyPrecedes(empty[$0].name) } - 1
       guard place >= 0, empty[place].has(name) else { return false }
-      branches[place].add(accounts.state(number).sums, accounts.currency(number))
+      branches[place].add(accounts.stateWithoutAllowance(number).sums, accounts.currency(number))
       return true
     }
     var visitedCount = 0

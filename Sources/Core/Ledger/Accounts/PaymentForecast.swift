@@ -4,7 +4,7 @@ import Bytes
 /// Decides payments by the ledger's rules against a copy of some accounts.
 ///
 /// Unlike a ``DryRunLedger`` it remembers neither ids nor entries, so its memory does not grow with
-/// the number of payments. It knows nothing of closed days.
+/// the number of payments. It knows nothing of closed days, and no spending limit resets in it.
 package struct PaymentForecast: ~Copyable {
   private var ledger: LedgerState
   private var overlay: Overlay = Overlay()
@@ -17,12 +17,14 @@ package struct PaymentForecast: ~Copyable {
   }
 
   /// Adds an account. Precondition: it was not added before.
-  package mutating func add(_ key: AccountKey, _ sums: AccountSums, _ terms: AccountTerms) {
+  package mutating func add(
+    _ key: AccountKey, _ sums: AccountSums, _ terms: AccountTerms, allowance: Allowance? = nil
+  ) {
     precondition(ledger.accounts.find(key.name, key.currency) == nil, "the account is new")
     // The table keeps held sums only for an account that has open holds.
     let holdCount: UInt32 = sums.heldIn == 0 && sums.heldOut == 0 ? 0 : 1
     ledger.accounts.set(
-      AccountState(sums: sums, terms: terms, openHoldCount: holdCount),
+      AccountState(sums: sums, terms: terms, openHoldCount: holdCount, allowance: allowance),
       of: ledger.accounts.open(key))
   }
 

@@ -114,7 +114,10 @@ extension LedgerState {
     let currency = try reader.storedCurrency(in: bytes)
     let name = bytes.extracting(try reader.skip(reader.remaining)).withUnsafeBytes { [UInt8]($0) }
     // No log reaches larger sums, so the rules do not expect them.
-    let sums = [balance, state.sums.received, state.sums.heldIn, state.sums.heldOut]
+    let sums = [
+      balance, state.sums.received, state.sums.heldIn, state.sums.heldOut,
+      state.allowance?.spent ?? 0,
+    ]
     let limit = 1 << 120 + (turnovers[currency] ?? 0).magnitude
     guard sums.allSatisfy({ $0.magnitude < limit }), state.terms.version < 1 << 60,
       (1...NameText.nameByteCountMax).contains(name.count), accounts.find(name, currency) == nil,

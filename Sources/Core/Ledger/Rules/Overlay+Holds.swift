@@ -6,7 +6,7 @@ extension Overlay {
   mutating func hold(
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    let amount = balanced(step, between: parties)
+    let amount = balanced(step, between: parties, over: ledger)
     try check(amount, of: step, between: parties, over: ledger)
     guard openHoldCount(over: ledger) < ledger.cluster.policy[.openHoldsMax] else {
       throw Rejection(.holdsFull)
@@ -23,12 +23,19 @@ extension Overlay {
 
   /// Only a raise checks limits and states, like a new hold of the difference.
   mutating func adjust(
-    _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
+    _ step: OperationStep, of original: Original?, expecting expected: ExpectedTotal?,
+    over ledger: borrowing LedgerState
   ) throws(Rejection) {
     var hold: StepFacts = try usableHold(step, of: original, over: ledger)
     let parties: Pair = parties(of: hold, over: ledger)
     let currency: Currency = slots[parties.sender].currency
     let total: Int128 = try asked(step, currency) ?? hold.minorUnits
+    if let expected {
+      guard let units = expected.minorUnits(of: currency) else {
+        throw Rejection(.amountTooPrecise)
+      }
+      guard units == hold.minorUnits else { throw Rejection(.amountChanged) }
+    }
     guard step.part == nil || total > hold.usedUnits else { throw Rejection(.belowCaptured) }
     let change: Int128 = total - hold.minorUnits
     if change > 0 {
@@ -59,6 +66,7 @@ extension Overlay {
       guard hold.usedUnits + moved <= currency.minorUnitsMax else {
         throw Rejection(.balanceOverflow)
       }
+      try spend(moved - remaining, for: step, from: parties.sender, over: ledger)
       try addTurnover(moved - remaining, in: currency, over: ledger)
     }
 
@@ -89,7 +97,7 @@ extension Overlay {
         : scope.mayEndHold(from: payer, to: name(of: receiver, over: ledger))
       guard isAllowed else { throw Rejection(.holdUnknown) }
     }
-    if step.isForced, step.part != nil { return hold }
+    if step.action == .capture, step.isForced, step.part != nil { return hold }
     switch hold.state {
     case .open: return hold
     case .captured: throw Rejection(.holdCaptured)

@@ -6,7 +6,7 @@ extension Overlay {
   mutating func pay(
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    let amount = balanced(step, between: parties)
+    let amount = balanced(step, between: parties, over: ledger)
     try move(amount, of: step, between: parties, over: ledger)
     // A refund finds the others in their records, and a segment's claims have 64 bits for these.
     guard step.balancing != nil || member != nil || amount > Int128(Int64.max) else { return }
@@ -26,13 +26,16 @@ extension Overlay {
   }
 
   /// The minor units that a payment or a hold asks for, lowered by its balancing.
-  func balanced(_ step: OperationStep, between parties: Pair) -> Int128 {
+  func balanced(_ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState)
+    -> Int128
+  {
     guard let balancing = step.balancing else { return step.minorUnits }
     var most = step.minorUnits
     if balancing != .receiver {
       let from = slots[parties.sender].state ?? AccountState()
       let floor = from.terms.lowest(needsFunds: false) ?? 0
       most = min(most, from.sums.available &- max(floor, 0))
+      most = min(most, allowance(of: parties.sender, over: ledger)?.remaining ?? most)
     }
     if balancing != .sender {
       let to = slots[parties.receiver].state ?? AccountState()
@@ -60,6 +63,7 @@ extension Overlay {
     guard step.isForced || from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
+    if from.allowance != nil { try spend(amount, for: step, from: parties.sender, over: ledger) }
     guard
       step.isForced || !checksLimits(of: parties.receiver, over: ledger) || to.ceilingAllows(amount)
     else {

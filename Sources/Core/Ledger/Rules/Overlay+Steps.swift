@@ -50,7 +50,8 @@ extension Overlay {
     case .pay: try pay(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
     case .hold: try hold(step, between: slots(of: decoded, in: records, over: ledger), over: ledger)
     case .capture: try capture(step, of: original, over: ledger)
-    case .adjustHold: try adjust(step, of: original, over: ledger)
+    case .adjustHold:
+      try adjust(step, of: original, expecting: ExpectedTotal(step, in: records), over: ledger)
     case .void: release(try usableHold(step, of: original, over: ledger), as: .voided, over: ledger)
     case .refund: try refund(step, of: original, over: ledger)
     case .openAccount: try openAccount(step.decoded(in: records), over: ledger)
@@ -58,6 +59,11 @@ extension Overlay {
     case .defineCurrency: try define(step.decoded(in: records), over: ledger)
     case .check: try check(step.decoded(in: records), over: ledger)
     case .closePeriod: try close(step.decoded(in: records), over: ledger)
+    case .annotate:
+      let annotation: Annotation = step.decoded(in: records)
+      guard let approved = annotation.approvedFingerprint,
+        approved == ledger.fingerprint(ofOriginal: decoded)
+      else { throw Rejection(.operationUnknown) }
     }
   }
 

@@ -191,6 +191,11 @@ struct Overlay: Sendable {
   /// Sets the terms of an account that exists.
   mutating func set(_ terms: AccountTerms, of slot: Int) { slots[slot].state?.terms = terms }
 
+  /// Sets the allowance of an account that exists.
+  mutating func setAllowance(_ allowance: Allowance?, of slot: Int) {
+    slots[slot].state?.allowance = allowance
+  }
+
   /// Sets the facts of a step.
   mutating func set(_ facts: StepFacts) {
     if steps.count >= Self.searchedCountMax { stepPlaces[facts.id] = steps.count }

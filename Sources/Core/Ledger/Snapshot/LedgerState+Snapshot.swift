@@ -131,7 +131,11 @@ extension AccountState {
   /// Most bytes that ``write(to:)`` writes.
   static var byteCountMax: Int {
     10 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 3
+      + Allowance.byteCountMax
   }
+
+  /// The bit of the status byte that says that an allowance follows.
+  private static var allowanceFlag: UInt8 { 0x80 }
 
   func encode(into writer: inout ByteWriter) {
     writer.append(atMost: Self.byteCountMax) { write(to: &$0) }
@@ -144,7 +148,8 @@ extension AccountState {
     output.varint(sums.entryCount)
     output.floor(terms.floor)
     output.ceiling(terms.ceiling)
-    output.integer(terms.status.rawValue)
+    output.integer(terms.status.rawValue | (allowance == nil ? 0 : Self.allowanceFlag))
+    allowance?.write(to: &output)
     output.varint(terms.version)
     output.varint(terms.metadataSequence.rawValue)
     output.varint(UInt64(openHoldCount))
@@ -159,7 +164,12 @@ extension AccountState {
     sums.entryCount = try reader.varint(in: bytes)
     terms.floor = try reader.floor(in: bytes)
     terms.ceiling = try reader.ceiling(in: bytes)
-    terms.status = try reader.status(in: bytes)
+    let byte: UInt8 = try reader.integer(UInt8.self, in: bytes)
+    guard let status = AccountStatus(rawValue: byte & ~Self.allowanceFlag) else {
+      throw .invalidField("operation.choice", offset: reader.offset - 1)
+    }
+    terms.status = status
+    if byte & Self.allowanceFlag != 0 { allowance = try Allowance(from: &reader, in: bytes) }
     terms.version = try reader.varint(in: bytes)
     terms.metadataSequence = EventSequence(try reader.varint(in: bytes))
     openHoldCount = UInt32(truncatingIfNeeded: try reader.varint(in: bytes))

@@ -34,6 +34,8 @@ struct AccountTable: ~Copyable {
   private var held = FlatStorage<HeldSums>()
   /// By number. Only those of accounts with wide limits count; later ones may be missing.
   private var wideLimits = FlatStorage<StoredTerms.Rest>()
+  /// The allowances of the accounts that have a spending limit, by account number.
+  private var allowances: [Int: Allowance] = [:]
   /// The wide currencies of the accounts, and the place of each in this list.
   private var wideCurrencies: [Currency] = []
   private var widePlaces: [Currency: Int] = [:]
@@ -61,6 +63,7 @@ struct AccountTable: ~Copyable {
     copy.held = held.copy()
     copy.wideLimits = wideLimits.copy()
     (copy.wideCurrencies, copy.widePlaces) = (wideCurrencies, widePlaces)
+    copy.allowances = allowances
     copy.names = names.copy()
     return copy
   }
@@ -242,6 +245,13 @@ struct AccountTable: ~Copyable {
 
   @inline(__always)
   func state(_ number: Int) -> AccountState {
+    var state: AccountState = stateWithoutAllowance(number)
+    if accounts[number].terms.hasAllowance { state.allowance = allowances[number] }
+    return state
+  }
+
+  @inline(__always)
+  func stateWithoutAllowance(_ number: Int) -> AccountState {
     let account = accounts[number]
     var state = AccountState()
     (state.sums.balance, state.sums.received) = (account.balance, account.received)
@@ -256,7 +266,9 @@ struct AccountTable: ~Copyable {
 
   mutating func set(_ state: AccountState, of number: Int) {
     set(state.sums, of: number)
-    accounts[number].terms = StoredTerms(state.terms)
+    let hasAllowance: Bool = state.allowance != nil
+    if hasAllowance || accounts[number].terms.hasAllowance { allowances[number] = state.allowance }
+    accounts[number].terms = StoredTerms(state.terms, hasAllowance: hasAllowance)
     if accounts[number].terms.isWide {
       while wideLimits.count <= number { wideLimits.append(StoredTerms.Rest()) }
       wideLimits[number] = StoredTerms.Rest(

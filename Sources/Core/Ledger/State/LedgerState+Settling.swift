@@ -25,8 +25,9 @@ extension LedgerState {
       let location = transactions.locate(event.pointee.key, at: event.pointee.position)
       guard location.entry.isEmpty, accounts.accounts[sender].terms.status == .open,
         accounts.accounts[receiver].terms.status == .open,
-        accounts.state(sender).floorAllows(Int128(amount), needsFunds: needsFunds),
-        accounts.state(receiver).ceilingAllows(Int128(amount)) || ignoresCeilings
+        !accounts.accounts[sender].terms.hasAllowance,
+        accounts.stateWithoutAllowance(sender).floorAllows(Int128(amount), needsFunds: needsFunds),
+        accounts.stateWithoutAllowance(receiver).ceilingAllows(Int128(amount)) || ignoresCeilings
       else { break }
       let debited = post(.debit, amount, to: sender, sequence)
       let credited = post(.credit, amount, to: receiver, sequence)
@@ -93,7 +94,7 @@ extension LedgerState {
   private mutating func post(
     _ side: EntrySide, _ minorUnits: Int64, to account: Int, _ sequence: EventSequence
   ) -> Int128 {
-    var sums = accounts.state(account).sums
+    var sums = accounts.stateWithoutAllowance(account).sums
     sums.post(side, Int128(minorUnits))
     accounts.set(sums, of: account)
     if listing == .all
@@ -109,7 +110,7 @@ extension LedgerState {
   private mutating func emitLast(
     _ side: EntrySide, _ minorUnits: Int64, of account: Int, _ sequence: EventSequence
   ) {
-    let sums = accounts.state(account).sums
+    let sums = accounts.stateWithoutAllowance(account).sums
     emit(
       Entry(sums: sums, sequence: sequence, minorUnits: Int128(minorUnits), side: side), of: account
     )
@@ -175,6 +176,9 @@ extension LedgerState {
         accumulator.mix(
           appliedWithSender: overlay.entries[0].entry.sums.balance,
           receiver: overlay.entries[1].entry.sums.balance)
+        if let allowance = overlay.slots[overlay.entries[0].slot].state?.allowance {
+          accumulator.mix(allowance)
+        }
       } else {
         accumulator.mix(overlay, of: kind, hidden)
         if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.statedUnits) }
@@ -194,6 +198,7 @@ extension LedgerState {
     // After the id, because it may add keys.
     if outcome.code == .applied {
       commit(overlay)
+      if kind == .annotate { cluster.lastAnnotation = sequence }
       if event.isEnveloped, let day = operations[Int(event.amount)].valueDate,
         overlay.entries.contains(where: \.entry.type.movesMoney)
       {

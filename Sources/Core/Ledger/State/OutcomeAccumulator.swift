@@ -69,6 +69,11 @@ struct OutcomeAccumulator {
     }
   }
 
+  /// Adds the sender's allowance after a plain payment.
+  mutating func mix(_ allowance: Allowance) {
+    mix(atMost: Allowance.byteCountMax) { allowance.write(to: &$0) }
+  }
+
   /// Adds the hash of what `write` writes.
   @inline(__always)
   private mutating func mix(atMost byteCount: Int, _ write: (inout ByteOutput) -> Void) {

@@ -9,22 +9,31 @@ struct StoredTerms: BitwiseCopyable {
     var ceiling: Int64 = 0
   }
 
+  private struct Flags: OptionSet, BitwiseCopyable {
+    let rawValue: UInt8
+
+    static var floor: Flags { Flags(rawValue: 1) }
+    static var unlimited: Flags { Flags(rawValue: 2) }
+    static var ceiling: Flags { Flags(rawValue: 4) }
+  }
+
   private let floor, ceiling: Int64
   private let version: UInt64
   private let metadataSequence: EventSequence
   let status: AccountStatus
-  /// 0: by the rule, 1: unlimited, 2: an amount.
-  private let floorForm: UInt8
-  private let hasCeiling: Bool
+  private let flags: Flags
+  /// Whether the table has an ``Allowance`` for the account.
+  let hasAllowance: Bool
   /// Whether a limit needs its upper half.
   let isWide: Bool
 
   @inline(__always)
-  init(_ terms: AccountTerms = AccountTerms()) {
+  init(_ terms: AccountTerms = AccountTerms(), hasAllowance: Bool = false) {
     floor = Int64(truncatingIfNeeded: terms.floorUnits)
     ceiling = Int64(truncatingIfNeeded: terms.ceilingUnits)
     (version, metadataSequence, status) = (terms.version, terms.metadataSequence, terms.status)
-    (floorForm, hasCeiling) = (terms.hasFloor ? 2 : terms.isUnlimited ? 1 : 0, terms.hasCeiling)
+    let lower: Flags = terms.hasFloor ? .floor : terms.isUnlimited ? .unlimited : Flags()
+    (flags, self.hasAllowance) = (terms.hasCeiling ? lower.union(.ceiling) : lower, hasAllowance)
     isWide = Int128(floor) != terms.floorUnits || Int128(ceiling) != terms.ceilingUnits
   }
 
@@ -38,8 +47,8 @@ struct StoredTerms: BitwiseCopyable {
     terms.floorUnits = joined(floor, rest?.floor)
     terms.ceilingUnits = joined(ceiling, rest?.ceiling)
     (terms.version, terms.metadataSequence, terms.status) = (version, metadataSequence, status)
-    (terms.hasFloor, terms.isUnlimited) = (floorForm == 2, floorForm == 1)
-    terms.hasCeiling = hasCeiling
+    (terms.hasFloor, terms.isUnlimited) = (flags.contains(.floor), flags.contains(.unlimited))
+    terms.hasCeiling = flags.contains(.ceiling)
     return terms
   }
 }

@@ -15,6 +15,9 @@ struct BatchTime: Sendable {
   var corrected: Int64 = 0
   /// The interval of the time; nil if the stamp is not trusted.
   var proven: (earliest: Int64, latest: Int64)?
+
+  /// The day of the corrected time in UTC.
+  var day: Day { Day(at: corrected) }
 }
 
 /// A hold, or a step that may be refunded, with its accounts.
@@ -98,6 +101,11 @@ extension LedgerState {
     batchTime = BatchTime(
       corrected: stamp.correctedNanoseconds,
       proven: isTrusted ? (stamp.earliestNanoseconds, stamp.latestNanoseconds) : nil)
+    if stamp.hybrid.era > 0, stamp.hybrid.era > cluster.eras.current,
+      cluster.policy[.featureLevel] >= FeatureLevel.spendingLimits
+    {
+      cluster.eras.begin(stamp.hybrid.era, on: batchTime.day)
+    }
     if isTrusted { steps.startTimeouts(at: stamp.latestNanoseconds) }
   }
 }

@@ -9,13 +9,15 @@ struct Original: Sendable {
   var payment: PaymentOperation?
   /// Its facts and those of its members, if some may have left the ledger's memory.
   var steps: [StepFacts] = []
+  /// The operation's fingerprint, if a search has found the operation.
+  var fingerprint: UInt64?
 }
 
 /// The search for originals that the ledger's memory does not describe. It reads files; any thread
 /// may run it.
 package struct OriginalSearch: Sendable {
   /// The applied operations whose ids are in memory.
-  fileprivate var recent: [(id: TransactionID, sequence: EventSequence)] = []
+  fileprivate var recent: [(id: TransactionID, sequence: EventSequence, fingerprint: UInt64?)] = []
   /// The ids that may have left memory.
   fileprivate var old: [TransactionID] = []
   fileprivate var sources: (ids: OldTransactionFiles?, steps: StepArchive)?
@@ -29,21 +31,25 @@ package struct OriginalSearch: Sendable {
     stepCountMax: Int = .max
   ) throws(TransactionHistoryError) -> [TransactionKey: Original] {
     guard let (ids, archive) = sources else { return [:] }
-    var places = recent.map { (id: $0.id, sequence: $0.sequence, isCertain: true) }
-    for id in old { places += try ids?.appliedEvents(of: id).map { (id, $0, false) } ?? [] }
+    var places = recent
+    for id in old { places += try ids?.appliedEvents(of: id).map { (id, $0, nil) } ?? [] }
     // In this order each batch of the log is read once.
     places.sort { $0.sequence < $1.sequence }
     var (found, stepCount) = ([TransactionKey: Original](), 0)
-    for (id, sequence, isCertain) in places where stepCount <= stepCountMax {
+    for (id, sequence, fingerprint) in places where stepCount <= stepCountMax {
+      // The files of old ids give only candidates, which their records must confirm.
+      let isCertain: Bool = fingerprint != nil
       let key = TransactionKey(id)
       guard found[key] == nil else { continue }
-      var original = Original(sequence: sequence, steps: try archive.facts(of: sequence))
+      var original = Original(
+        sequence: sequence, steps: try archive.facts(of: sequence), fingerprint: fingerprint)
       if !isCertain || original.steps.isEmpty {
         guard let logged = try past?.find(id, at: sequence) else {
           guard !isCertain else { throw .segment(.zero) }
           continue
         }
         if original.steps.isEmpty { original.payment = logged.payment }
+        original.fingerprint = logged.fingerprint
       }
       found[key] = original
       stepCount += original.steps.count
@@ -73,7 +79,7 @@ extension LedgerState {
     to search: inout OriginalSearch
   ) {
     if !entry.isEmpty {
-      if entry.code == .applied { search.recent.append((id, entry.sequence)) }
+      if entry.code == .applied { search.recent.append((id, entry.sequence, entry.fingerprint)) }
     } else if old.evictedThrough > .zero, old.mayContain(id, at: position) {
       search.old.append(id)
     }
@@ -115,6 +121,13 @@ extension LedgerState {
       original.payment = payment(of: event, in: records)
     }
     return original
+  }
+
+  /// Returns the fingerprint of the applied operation that a step names, or nil if there is none.
+  func fingerprint(ofOriginal step: DecodedStep) -> UInt64? {
+    let entry: TransactionEntry = transactions.locate(step.original, at: step.position).entry
+    guard !entry.isEmpty else { return originals[step.original]?.fingerprint }
+    return entry.code == .applied ? entry.fingerprint : nil
   }
 
   /// The event of the applied operation that a step names, if its id is in memory.

@@ -24,8 +24,12 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   case accounts = 10
   /// Capture and void the holds whose receiver is in the rule's scope.
   case capture = 11
-  /// Force the payments, captures and refunds that other roles allow.
+  /// Force the postings that other roles allow.
   case force = 12
+  /// Annotate the operations whose senders are all in the rule's scope.
+  case annotate = 13
+  /// Open accounts in the rule's scope, with an explicit floor of 0 or more.
+  case open = 14
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -45,13 +49,15 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
     case .accounts: "accounts"
     case .capture: "capture"
     case .force: "force"
+    case .annotate: "annotate"
+    case .open: "open"
     }
   }
 
   /// Whether a rule with this role may be limited to accounts with a prefix.
   public var hasScope: Bool {
     switch self {
-    case .pay, .readBalances, .readEvents, .accounts, .capture: true
+    case .pay, .readBalances, .readEvents, .accounts, .capture, .annotate, .open: true
     case .audit, .backup, .operate, .member, .policy, .access, .force: false
     }
   }

@@ -37,6 +37,10 @@ package struct ClusterFacts: Hashable, Sendable {
   package var closedThrough: Day?
   /// Nil below ``FeatureLevel/checkedClosings``. It changes within a batch too.
   package var bookings: RecentBookings?
+  /// The eras that spending limits follow. It is empty below ``FeatureLevel/spendingLimits``.
+  package var eras: EraStarts = EraStarts()
+  /// The last applied annotation, or zero. Reading a later operation does not need the index.
+  package var lastAnnotation: EventSequence = .zero
   /// The name of the zone of the books.
   package var zoneName: String { policy.zoneName ?? BookZone.utc.name }
 
@@ -79,11 +83,19 @@ package struct ClusterFacts: Hashable, Sendable {
   /// sequence as u64, u8 count of former members, each of these with its name, and the change's
   /// record. If bit 7 of the first count is set, the zone's name (empty if it is not set) and the
   /// last closed day (optional) precede the rules. If bit 6 is set, the ``restores`` come before
-  /// those. The ``bookings`` follow ``markedIDsAfter``, and ``raisedToLevel8`` follows them.
+  /// those. The ``bookings`` follow ``markedIDsAfter``, and ``raisedToLevel8`` follows them. If
+  /// bit 5 is set, the ``eras`` and ``lastAnnotation`` as a varint directly follow the first count.
   package func encode(into writer: inout ByteWriter) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
     let hasBooks = policy.zoneName != nil || closedThrough != nil
-    writer.integer(UInt8(set.count) | (hasBooks ? 0x80 : 0) | (restores.count > 0 ? 0x40 : 0))
+    let hasEras: Bool = eras.current > 0 || lastAnnotation > .zero
+    let flags: UInt8 = (hasBooks ? 0x80 : 0) | (restores.count > 0 ? 0x40 : 0)
+    assert(set.count < 0x20)
+    writer.integer(UInt8(set.count) | flags | (hasEras ? 0x20 : 0))
+    if hasEras {
+      eras.encode(into: &writer)
+      writer.varint(lastAnnotation.rawValue)
+    }
     if restores.count > 0 { restores.encode(into: &writer) }
     if hasBooks {
       ClusterMember.encode(policy.zoneName ?? "", into: &writer)
@@ -112,6 +124,13 @@ package struct ClusterFacts: Hashable, Sendable {
   package init(decoding bytes: borrowing RawSpan) throws(DecodeError) {
     var reader = ByteReader(bytes)
     let count = try reader.integer(UInt8.self, in: bytes)
+    if count & 0x20 != 0 {
+      eras = try EraStarts(from: &reader, in: bytes)
+      lastAnnotation = EventSequence(try reader.varint(in: bytes))
+      guard eras.current > 0 || lastAnnotation > .zero else {
+        throw .invalidField("facts.eras", offset: 0)
+      }
+    }
     if count & 0x40 != 0 {
       restores = try RestoreLineage(from: &reader, in: bytes)
       guard restores.count > 0 else { throw .invalidField("facts.restores", offset: 0) }
@@ -124,7 +143,7 @@ package struct ClusterFacts: Hashable, Sendable {
         throw .invalidField("facts.books", offset: 0)
       }
     }
-    for _ in 0..<count & 0x3f {
+    for _ in 0..<count & 0x1f {
       let start = reader.offset
       let key = PolicyKey(rawValue: try reader.integer(UInt16.self, in: bytes))
       let value = try reader.signedVarint(in: bytes)
@@ -141,6 +160,12 @@ package struct ClusterFacts: Hashable, Sendable {
       raisedToLevel8 = EventSequence(try reader.integer(UInt64.self, in: bytes))
     }
     access = try AccessTable(from: &reader, in: bytes)
+    try readMembers(&reader, in: bytes)
+  }
+
+  private mutating func readMembers(_ reader: inout ByteReader, in bytes: borrowing RawSpan)
+    throws(DecodeError)
+  {
     let numberOffset = reader.offset
     let numberMax = NodeID(try reader.integer(UInt16.self, in: bytes))
     memberNumberMax = numberMax

@@ -13,7 +13,7 @@
 /// | 5 | checkpoints cover outcomes; nodes sign their plain form for witnesses |
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
 /// | 7 | deduplication by content; the leg at fault in a group's refund; checked closings; cards |
-/// | 8 | restore marks |
+/// | 8 | restore marks; spending limits; annotations; forced holds; expected totals; `open` |
 public enum FeatureLevel {
   /// The level of this version.
   public static let current: Int64 = 8
@@ -50,6 +50,14 @@ public enum FeatureLevel {
   package static let cards: Int64 = 7
   /// ``RestoreMark``, and the ``RestoreLineage`` in checkpoints, snapshots and claims.
   package static let restoreMarks: Int64 = 8
+  /// The level that adds ``SpendingLimit``, and the ``EraStarts`` in snapshots and claims.
+  package static let spendingLimits: Int64 = 8
+  /// The level that adds ``Annotation`` and its role.
+  package static let annotations: Int64 = 8
+  /// The level that adds forced holds and adjustments, and ``AdjustHold/expected``.
+  package static let cardAdvices: Int64 = 8
+  /// The level that adds the role `open`.
+  package static let openRole: Int64 = 8
 
   /// The limits of addresses, names and principals, ascending, each with the level that allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [
@@ -103,6 +111,8 @@ extension AccessRole: FeatureGated {
       FeatureLevel.access
     case .accounts, .capture: FeatureLevel.accounts
     case .force: FeatureLevel.cards
+    case .annotate: FeatureLevel.annotations
+    case .open: FeatureLevel.openRole
     }
   }
 }

@@ -54,6 +54,8 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   case adjustHold = 24
   /// An operator has accepted a log that may lack acknowledged events (``RestoreMark``).
   case restoreMark = 25
+  /// Adds metadata to an earlier operation (``Annotation``).
+  case annotate = 26
 
   /// The type that holds an event of this kind.
   package var type: any EventContent.Type {
@@ -83,6 +85,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .closePeriod: OperationEvent<ClosePeriod>.self
     case .adjustHold: OperationEvent<AdjustHold>.self
     case .restoreMark: RestoreMark.self
+    case .annotate: OperationEvent<Annotation>.self
     }
   }
 
@@ -113,6 +116,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
     case .zone, .closePeriod: FeatureLevel.dates
     case .adjustHold: FeatureLevel.cards
     case .restoreMark: FeatureLevel.restoreMarks
+    case .annotate: FeatureLevel.annotations
     }
   }
 
@@ -120,7 +124,7 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
   @inlinable public var isFromClient: Bool {
     switch self {
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
-      .void, .refund, .group, .check, .closePeriod, .adjustHold:
+      .void, .refund, .group, .check, .closePeriod, .adjustHold, .annotate:
       true
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
       .nodeEvent, .access, .expiry, .zone, .restoreMark:

@@ -35,7 +35,7 @@ package enum JournalEvent: Hashable, Sendable {
     case .nodeEvent: self = .nodeEvent(try NodeEvent(body, in: records))
     case .payment, .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture,
       .void, .refund, .group, .check, .zone, .closePeriod, .adjustHold, .expiry, .clockReport,
-      .beacon, .membership, .policy, .leadership, .access, .restoreMark, nil:
+      .beacon, .membership, .policy, .leadership, .access, .restoreMark, .annotate, nil:
       return nil
     }
   }

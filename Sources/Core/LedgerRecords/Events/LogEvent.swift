@@ -79,7 +79,7 @@ public enum LogEvent: Hashable, Sendable {
     case .restoreMark: self = .restoreMark(try RestoreMark(body, in: records))
     case .clockMeasurement, .logProgress, .nodeEvent, .openAccount, .changeAccount, .defineCurrency,
       .detailedPayment, .hold, .capture, .void, .refund, .group, .check, .closePeriod, .adjustHold,
-      nil:
+      .annotate, nil:
       throw .invalidField("record.kind", offset: body.lowerBound - 1)
     }
   }

@@ -28,6 +28,22 @@ extension Amount {
     text[start...].reverse()
   }
 
+  /// Parses a JSON number that may be zero or negative, and returns it in minor units.
+  package static func signedMinorUnits(of digits: [UInt8], in currency: Currency)
+    throws(AmountProblem) -> Int128
+  {
+    let isNegative: Bool = digits.first == UInt8(ascii: "-")
+    let magnitude: [UInt8] = Array(digits.dropFirst(isNegative ? 1 : 0))
+    do throws(AmountProblem) {
+      let units: Int128 = try minorUnits(
+        of: magnitude.span.bytes, currency: currency, limit: currency.minorUnitsMax)
+      return isNegative ? -units : units
+    } catch {
+      guard case .zero = error else { throw error }
+      return 0
+    }
+  }
+
   /// Minor units as decimal text, ASCII.
   public static func formatted(minorUnits: Int128, exponent: Int) -> [UInt8] {
     var text: [UInt8] = []

@@ -4,13 +4,17 @@ package import PlainText
 /// Changes the amount or the timeout of an open hold, which keeps its id.
 ///
 /// Record: the hold's name with the texts; u8 1 and the amount, or u8 0; the timeout in seconds as
-/// a varint (0: unchanged). At least one of the two is given.
+/// a varint (0: unchanged). At least one of the two is given. The u8 also has bit 1 if the
+/// adjustment is forced, and bit 2 if an ``ExpectedTotal`` follows at the end.
 package struct AdjustHold {
   package let hold: StepName
   /// The hold's new total, including what was captured; nil if it stays.
   package let amount: DecimalAmount?
   /// Counts from this operation; nil if the timeout stays.
   package let timeoutSeconds: UInt32?
+  /// The total that the hold must have before the adjustment.
+  package var expected: ExpectedTotal?
+  package var isForced: Bool = false
   /// Free text; never empty.
   package var reference: [UInt8]?
   /// Never empty.
@@ -26,7 +30,8 @@ extension AdjustHold: MoneyOperation {
   package static var kind: EventKind { .adjustHold }
   package static var name: String { StepType.adjustHold.name }
   package static let fieldNames: [String] = [
-    "hold", "member", "amount", "timeout_seconds", "reference", "metadata",
+    "hold", "member", "amount", "timeout_seconds", "reference", "metadata", "expected_amount",
+    "force",
   ]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
@@ -34,6 +39,7 @@ extension AdjustHold: MoneyOperation {
     hold = try StepName("hold", of: fields)
     (amount, timeoutSeconds) = (try fields.decimalAmount(), try HoldOperation.timeout(of: fields))
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
+    (expected, isForced) = (try ExpectedTotal(fields), try fields.flag("force") ?? false)
     guard amount != nil || timeoutSeconds != nil else {
       throw .field("amount", fault: "missing", sentence: "Give amount, timeout_seconds, or both")
     }
@@ -41,6 +47,7 @@ extension AdjustHold: MoneyOperation {
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     (hold, amount) = (StepName(step, in: bytes), step.part)
+    (expected, isForced) = (ExpectedTotal(step, in: bytes), step.isForced)
     timeoutSeconds = step.timeoutSeconds == 0 ? nil : step.timeoutSeconds
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
@@ -49,25 +56,37 @@ extension AdjustHold: MoneyOperation {
     -> OperationStep
   {
     var step: OperationStep = try StepName.step(.adjustHold, from: &reader, in: bytes)
-    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    let flags: UInt8 = try reader.choice(upTo: 7, in: bytes)
+    step.isForced = flags & 2 != 0
+    if flags & 1 != 0 { step.part = try DecimalAmount(from: &reader, in: bytes) }
     (step.timeoutSeconds, step.isFinal) = (
       try HoldOperation.timeout(from: &reader, in: bytes), false
     )
     guard step.part != nil || step.timeoutSeconds > 0 else {
       throw .invalidField("operation.adjustment", offset: reader.offset)
     }
+    if flags & 4 != 0 {
+      let start: Int = reader.offset
+      _ = try ExpectedTotal(from: &reader, in: bytes)
+      step.content = RecordRange(start..<reader.offset)
+    }
     return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(reference: reference, metadata, into: &writer)
-    writer.optional(amount) { $1.encode(into: &$0) }
+    let flags: UInt8 = (isForced ? 2 : 0) | (expected == nil ? 0 : 4)
+    writer.integer(flags | (amount == nil ? 0 : 1))
+    amount?.encode(into: &writer)
     writer.varint(UInt64(timeoutSeconds ?? 0))
+    expected?.encode(into: &writer)
   }
 
   package var text: String {
     let total: String = amount.map { " to \($0.text)" } ?? ""
-    return "adjust \(hold.text)\(total)" + (timeoutSeconds.map { ", for \($0) s" } ?? "")
+    let before: String = expected.map { " from \($0.text)" } ?? ""
+    let timeout: String = timeoutSeconds.map { ", for \($0) s" } ?? ""
+    return "adjust \(hold.text)\(before)\(total)\(timeout)\(forceText)"
   }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
@@ -75,6 +94,8 @@ extension AdjustHold: MoneyOperation {
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
     json.member("timeout_seconds", timeoutSeconds)
+    expected?.write(to: &json, shown)
+    json.member(isForced: isForced)
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)
   }
@@ -84,6 +105,8 @@ extension AdjustHold: MoneyOperation {
       StepName.samples[1], amount: DecimalAmount(minorUnits: 14_050, decimals: 2),
       timeoutSeconds: nil)
     (raise.reference, raise.metadata) = (Array("another night".utf8), Metadata.sample)
-    return [AdjustHold(StepName.samples[0], amount: nil, timeoutSeconds: 600), raise]
+    var advice: AdjustHold = raise
+    (advice.expected, advice.isForced) = (ExpectedTotal(raise.amount), true)
+    return [AdjustHold(StepName.samples[0], amount: nil, timeoutSeconds: 600), raise, advice]
   }
 }

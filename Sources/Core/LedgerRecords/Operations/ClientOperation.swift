@@ -196,7 +196,7 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// Whether the member that has made an entry is forced.
   package func isForced(_ entry: Entry) -> Bool {
-    guard entry.type.movesMoney else { return false }
+    guard entry.type != .expiry else { return false }
     guard let member = entry.step?.member else { return content.isForced }
     return members.dropFirst(member).first?.isForced ?? false
   }

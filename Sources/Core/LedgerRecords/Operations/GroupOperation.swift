@@ -15,7 +15,7 @@ package struct GroupOperation {
     \.operationType)
 
   private static func mayBeMember(_ kind: EventKind) -> Bool {
-    kind != .group && kind != .defineCurrency && kind != .closePeriod
+    kind != .group && kind != .defineCurrency && kind != .closePeriod && kind != .annotate
   }
 
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.

@@ -22,8 +22,9 @@ package struct HoldOperation {
 extension HoldOperation: MoneyOperation {
   package static var kind: EventKind { .hold }
   package static var name: String { StepType.hold.name }
-  package static let fieldNames =
-    PaymentOperation.fieldNames.filter { $0 != "force" } + ["timeout_seconds"]
+  package static let fieldNames = PaymentOperation.fieldNames + ["timeout_seconds"]
+  package var transfer: PaymentOperation? { payment }
+  package var isForced: Bool { payment.isForced }
   package var accounts: [AccountKey] { payment.accounts }
   package var rights: [OperationRight] { payment.rights }
   package var metadata: Metadata? { payment.metadata }
@@ -77,6 +78,8 @@ extension HoldOperation: MoneyOperation {
   }
 
   package static var samples: [HoldOperation] {
-    zip(PaymentOperation.samples, [nil, 600, nil]).map { HoldOperation($0, timeoutSeconds: $1) }
+    zip(PaymentOperation.samples, [nil, 600, nil, nil]).map {
+      HoldOperation($0, timeoutSeconds: $1)
+    }
   }
 }

@@ -3,7 +3,8 @@ package import PlainText
 
 /// Opens an account with its limits.
 ///
-/// Record: currency, name, floor, ceiling, metadata.
+/// Record: currency, name, floor, ceiling, metadata. Bit 1 of the ceiling's first byte is set if a
+/// ``SpendingLimit`` follows the ceiling.
 package struct OpenAccount {
   /// The new account.
   package var account: AccountKey
@@ -11,6 +12,7 @@ package struct OpenAccount {
   package var floor = AccountFloor.byRule
   /// Its upper limit, minor units.
   package var ceiling: Int128?
+  package var spendingLimit: SpendingLimit?
   /// Never empty.
   package var metadata: Metadata?
 
@@ -22,24 +24,34 @@ extension OpenAccount: EntrylessOperation {
   static var action: OperationStep.Action { .openAccount }
   package static var kind: EventKind { .openAccount }
   package static var name: String { "open_account" }
-  package static let fieldNames = ["account", "currency", "floor", "ceiling", "metadata"]
+  package static let fieldNames = [
+    "account", "currency", "floor", "ceiling", "metadata", SpendingLimit.fieldName,
+  ]
   package var accounts: [AccountKey] { [account] }
   package var limits: [Int128] { [floor.minorUnits, ceiling].compactMap(\.self) }
+  package var setsSpendingLimit: Bool { spendingLimit != nil }
   package var rights: [OperationRight] {
-    [OperationRight(role: .accounts, account: account.name, field: "account")]
+    // An account that cannot go below zero cannot create money.
+    let isFunded: Bool = floor.minorUnits ?? -1 >= 0
+    return [
+      OperationRight(role: isFunded ? .open : .accounts, account: account.name, field: "account")
+    ]
   }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency) ?? .byRule
     ceiling = try fields.limit("ceiling", account.currency)
+    spendingLimit = try SpendingLimit(fields, in: account.currency)
     metadata = try fields.givenMetadata()
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     account = try reader.account(in: bytes)
     floor = try reader.floor(in: bytes)
-    ceiling = try reader.ceiling(in: bytes)
+    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    if flags & 1 != 0 { ceiling = try reader.limit(in: bytes) }
+    if flags & 2 != 0 { spendingLimit = try SpendingLimit(from: &reader, in: bytes) }
     let read = try Metadata(from: &reader, in: bytes)
     metadata = read.isEmpty ? nil : read
   }
@@ -47,13 +59,19 @@ extension OpenAccount: EntrylessOperation {
   package func encode(into writer: inout ByteWriter) {
     writer.account(account)
     writer.floor(floor)
+    let flagsOffset: Int = writer.count
     writer.ceiling(ceiling)
+    if let spendingLimit {
+      writer.bytes[flagsOffset] |= 2
+      spendingLimit.encode(into: &writer)
+    }
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
   package var text: String {
-    let limits = AccountTerms.words(
+    var limits = AccountTerms.words(
       floor: floor == .byRule ? nil : floor, ceiling: ceiling.map { $0 }, account.currency)
+    if let spendingLimit { limits.append(spendingLimit.text(in: account.currency)) }
     return (["open \(ReportText.safe(account.name)) in \(account.currency.code)"] + limits)
       .joined(separator: ", ")
   }
@@ -62,13 +80,18 @@ extension OpenAccount: EntrylessOperation {
     json.members(of: account)
     json.member(floor: floor, account.currency, as: shown.amounts)
     json.member(ceiling: ceiling, account.currency, as: shown.amounts)
+    if let spendingLimit {
+      json.member(spendingLimit: spendingLimit, account.currency, as: shown.amounts)
+    }
     metadata?.write(to: &json)
   }
 
   package static var samples: [OpenAccount] {
     var full = OpenAccount(AccountKey(name: Array("Zoë".utf8), currency: .usd))
     (full.floor, full.ceiling, full.metadata) = (.amount(-5_000), 100_000, Metadata.sample)
-    return [OpenAccount(AccountKey(name: Array("alice".utf8), currency: .usd)), full]
+    var limited: OpenAccount = full
+    limited.spendingLimit = SpendingLimit(5_000, per: .week)
+    return [OpenAccount(AccountKey(name: Array("alice".utf8), currency: .usd)), full, limited]
   }
 }
 

@@ -47,6 +47,14 @@ package protocol OperationContent: Hashable, Sendable {
   var status: AccountStatus? { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
+  /// The accounts and the amount that a payment or a hold asks for.
+  var transfer: PaymentOperation? { get }
+  /// The amount that a capture, a refund or an adjustment asks for, if the request has one.
+  var amount: DecimalAmount? { get }
+  /// Whether the operation sets or removes a spending limit.
+  var setsSpendingLimit: Bool { get }
+  /// The operation, if it is an annotation.
+  var annotation: Annotation? { get }
   /// The operation, if it closes days.
   var closing: ClosePeriod? { get }
   /// The currency that it adds.
@@ -75,6 +83,10 @@ extension OperationContent {
   package var isForced: Bool { false }
   package var status: AccountStatus? { nil }
   package var asPayment: PaymentOperation? { nil }
+  package var transfer: PaymentOperation? { asPayment }
+  package var amount: DecimalAmount? { nil }
+  package var setsSpendingLimit: Bool { false }
+  package var annotation: Annotation? { nil }
   package var closing: ClosePeriod? { nil }
   package var definedCurrency: Currency? { nil }
   package var members: [any OperationContent] { [self] }

@@ -13,6 +13,8 @@ package struct OperationFields: Sendable {
     case boolean(Bool)
     /// An array of objects: one more than a group may have, at most.
     case objects([OperationFields])
+    /// The object of the field `spending_limit`.
+    case object(OperationFields)
     case other
   }
 
@@ -34,6 +36,7 @@ package struct OperationFields: Sendable {
   private static let limits = JSONLimits(
     depthMax: 16, stringByteCountMax: 4096, numberByteCountMax: 64)
   private static let memberCountMax = 64
+  private static let objectName: FieldName = FieldName(SpendingLimit.fieldName)
 
   /// The whole request.
   private let json: [UInt8]
@@ -65,6 +68,9 @@ package struct OperationFields: Sendable {
   /// Length of the whole request.
   var byteCount: Int { json.count }
 
+  /// The number of the object's members.
+  var count: Int { members.count }
+
   private mutating func read(
     _ scanner: inout JSONScanner, _ bytes: borrowing RawSpan
   ) throws(JSONError) {
@@ -83,6 +89,11 @@ package struct OperationFields: Sendable {
       switch try scanner.value(in: bytes) {
       case .string(let text) where !text.hasEscapes: place = .text(RecordRange(text.range))
       case .number(let number): place = .number(RecordRange(number.range))
+      case .object where name == Self.objectName:
+        var inner: OperationFields = OperationFields(within: json)
+        try inner.read(&scanner, bytes)
+        values.append(.object(inner))
+        place = .decoded(values.count - 1)
       case let other:
         values.append(try decode(other, &scanner, bytes))
         place = .decoded(values.count - 1)
@@ -326,25 +337,9 @@ package struct OperationFields: Sendable {
     _ name: String, _ currency: Currency, or others: String = "or null"
   ) throws(OperationError) -> Int128? {
     guard let value = given(name) else { return nil }
-    let digits = value.digits ?? []
-    let isNegative = digits.first == UInt8(ascii: "-")
-    let magnitude = Array(digits.dropFirst(isNegative ? 1 : 0))
-    do throws(AmountProblem) {
-      let units = try Amount.minorUnits(
-        of: magnitude.span.bytes, currency: currency, limit: currency.minorUnitsMax)
-      return isNegative ? -units : units
-    } catch {
-      switch error {
-      case .zero: return 0
-      case .notANumber, .negative: throw .invalid(name, "an amount such as -50.00, \(others)")
-      case .tooManyDecimals(let allowed):
-        throw .field(
-          name, fault: "too_precise",
-          sentence: "Field \(name) must have at most \(allowed) decimals in \(currency.code)")
-      case .overLimit:
-        throw .field(
-          name, fault: "too_large", sentence: "Field \(name) must be \(currency.minorUnitsMaxText)")
-      }
+    do { return try Amount.signedMinorUnits(of: value.digits ?? [], in: currency) } catch {
+      throw OperationError(error, in: name, currency)
+        ?? .invalid(name, "an amount such as -50.00, \(others)")
     }
   }
 
@@ -373,7 +368,23 @@ extension OperationFields.Value {
     switch self {
     case .number(let digits): return digits
     case .text(let text): return Amount.withoutLeadingZeros(text)
-    case .null, .pairs, .boolean, .objects, .other: return nil
+    case .null, .pairs, .boolean, .objects, .object, .other: return nil
+    }
+  }
+}
+
+extension OperationError {
+  /// Describes an amount that does not fit its currency. Returns nil for any other problem.
+  init?(_ problem: AmountProblem, in name: String, _ currency: Currency) {
+    switch problem {
+    case .zero, .notANumber, .negative: return nil
+    case .tooManyDecimals(let allowed):
+      self = .field(
+        name, fault: "too_precise",
+        sentence: "Field \(name) must have at most \(allowed) decimals in \(currency.code)")
+    case .overLimit:
+      self = .field(
+        name, fault: "too_large", sentence: "Field \(name) must be \(currency.minorUnitsMaxText)")
     }
   }
 }

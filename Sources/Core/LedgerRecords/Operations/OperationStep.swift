@@ -6,7 +6,7 @@ import Bytes
   /// The rule that decides a step.
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
     case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency, check
-    case closePeriod, adjustHold
+    case closePeriod, adjustHold, annotate
   }
 
   /// Minor units of a payment or a hold. With balancing it is the most to move. Of a step
@@ -25,6 +25,7 @@ import Bytes
   private var blocksSpending: Bool = false
   /// Whether it is a closing that names the figures which its client saw.
   private var isCheckedClosing = false
+  private var setsSpendingLimit: Bool = false
   /// The position in its group; nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
@@ -39,7 +40,8 @@ import Bytes
   package var original = RecordRange()
   /// Empty if there is none.
   package var reference = RecordRange(), metadata = RecordRange()
-  /// Its whole part of the record, if it makes no entries.
+  /// Its whole part of the record, if it makes no entries. An adjustment has its
+  /// ``ExpectedTotal`` here, if the request has one.
   package var content = RecordRange()
 
   package init(_ action: Action) { self.action = action }
@@ -57,6 +59,7 @@ import Bytes
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
     isCheckedClosing = decoded.closing?.unchangedSince != nil
+    setsSpendingLimit = decoded.setsSpendingLimit
     blocksSpending = decoded.status == .receiveOnly
     currency = decoded.definedCurrency ?? currency
     guard !decoded.accounts.isEmpty else { return }
@@ -65,6 +68,10 @@ import Bytes
 
   /// The lowest level of the log at which it may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
+    if setsSpendingLimit { return FeatureLevel.spendingLimits }
+    if action == .hold || action == .adjustHold, isForced || !content.isEmpty {
+      return FeatureLevel.cardAdvices
+    }
     if isForced || blocksSpending || action == .adjustHold { return FeatureLevel.cards }
     if isCheckedClosing { return FeatureLevel.checkedClosings }
     let isCondition =
@@ -73,7 +80,9 @@ import Bytes
       case .pay: minorUnits == 0
       case .capture, .void: !reference.isEmpty || !metadata.isEmpty
       case .refund: !metadata.isEmpty
-      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod, .adjustHold: false
+      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod, .adjustHold,
+        .annotate:
+        false
       }
     let isWide = !currency.isNarrow(minorUnits) || part?.isWide == true
     return max(

@@ -97,7 +97,7 @@ package struct OperationView: Sendable {
 
   /// The same as ``ClientOperation/fingerprint``.
   package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
-    guard !asksForAll, kind != .closePeriod else {
+    guard !asksForAll, kind != .closePeriod, kind != .annotate else {
       return ClientOperation(self, in: bytes).fingerprint
     }
     return ClientOperation.fingerprint(of: kind, valueDate, content.range, in: bytes)

@@ -68,6 +68,13 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case periodChanged = 45
   /// The new total of a hold is not more than what was captured of it.
   case belowCaptured = 46
+  /// The sender would exceed its spending limit.
+  case aboveSpendingLimit = 47
+  /// The total of the hold is not the one that the adjustment expects.
+  case amountChanged = 48
+  /// No applied operation that moves or reserves money has the id, or the client may not annotate
+  /// it.
+  case operationUnknown = 49
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -109,6 +116,9 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .zoneDiffers: "zone_differs"
     case .periodChanged: "period_changed"
     case .belowCaptured: "below_captured"
+    case .aboveSpendingLimit: "above_spending_limit"
+    case .amountChanged: "amount_changed"
+    case .operationUnknown: "operation_unknown"
     }
   }
 }

@@ -38,7 +38,7 @@ package struct PaymentOperation {
   package var reference: [UInt8]?
   /// Whose limit lowers the amount.
   package var balancing: Balancing?
-  /// Invariant: false with balancing, and in a hold.
+  /// Invariant: false with balancing.
   package var isForced: Bool = false
   /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
   package private(set) var isAll = false
@@ -138,8 +138,7 @@ extension PaymentOperation: MoneyOperation {
     step.currency = try reader.currency(in: bytes)
     (step.sender, step.receiver) = (try reader.name(in: bytes), try reader.name(in: bytes))
     step.minorUnits = try reader.varint128(in: bytes)
-    let mark: UInt8 = try reader.choice(
-      upTo: action == .pay ? forcedMark : Balancing.both.rawValue, in: bytes)
+    let mark: UInt8 = try reader.choice(upTo: forcedMark, in: bytes)
     (step.balancing, step.isForced) = (Balancing(rawValue: mark), mark == forcedMark)
     step.isAll = try reader.isPresent(in: bytes)
     step.reference = try reader.reference(in: bytes)

@@ -91,8 +91,10 @@ package struct Rejection: Error, Hashable, Sendable {
     return (member ?? 0) + (isOfUnknownReference ? 0 : 1)
   }
 
-  /// Whether the referenced hold or payment does not exist, or the client may not use it.
-  package var isOfUnknownReference: Bool { code == .holdUnknown || code == .paymentUnknown }
+  /// Whether the referenced operation does not exist, or the client may not use it.
+  package var isOfUnknownReference: Bool {
+    code == .holdUnknown || code == .paymentUnknown || code == .operationUnknown
+  }
 
   /// The account at fault, if the operation itself names it.
   package func account(in operation: ClientOperation) -> AccountKey? {
@@ -106,7 +108,9 @@ package struct Rejection: Error, Hashable, Sendable {
 
   /// The sender or the receiver, if one of them is at fault.
   package var party: FaultyField? {
-    if faulty == .sender || code == .insufficientFunds { return .sender }
+    if faulty == .sender || code == .insufficientFunds || code == .aboveSpendingLimit {
+      return .sender
+    }
     return faulty == .receiver || code == .aboveCeiling ? .receiver : nil
   }
 
@@ -117,7 +121,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .insufficientFunds: "add money to it, or lower its floor"
     case .unknownAccount: "open it first"
     case .accountExists: "change it instead"
-    case .versionDiffers, .checkFailed: "read it again"
+    case .aboveSpendingLimit: "raise the limit, or wait until it resets"
+    case .versionDiffers, .checkFailed, .amountChanged: "read it again"
     case .holdUnknown, .paymentUnknown: "in a group, name its member too"
     case .holdCaptured: "refund that, or make a new hold"
     case .holdVoided, .holdExpired: "make a new hold, or force a capture with an amount"
@@ -130,7 +135,7 @@ package struct Rejection: Error, Hashable, Sendable {
     case .periodChanged: "review them, and close with a new id"
     case .applied, .duplicate, .noted, .idReused, .balanceOverflow, .sameAccount, .exponentMismatch,
       .accountFrozen, .accountClosed, .aboveCeiling, .balanceNotZero, .currencyExists,
-      .amountTooPrecise, .aboveRefundable, .holdsFull, .currenciesFull:
+      .amountTooPrecise, .aboveRefundable, .holdsFull, .currenciesFull, .operationUnknown:
       nil
     }
   }
@@ -148,39 +153,29 @@ package struct Rejection: Error, Hashable, Sendable {
     case .sameAccount: ("receiver", "sender and receiver are the same account")
     case .exponentMismatch:
       ("currency", "this ledger uses another number of decimals for the currency")
-    case .accountsFull:
-      (nil, "the ledger has reached its maximum number of accounts")
-    case .insufficientFunds:
-      ("amount", "the sender\(name) would fall below its floor")
+    case .accountsFull: (nil, "the ledger has reached its maximum number of accounts")
+    case .insufficientFunds: ("amount", "the sender\(name) would fall below its floor")
     case .unknownAccount:
       (nil, "\(account) does not exist in \(key?.currency.code ?? "this currency")")
     case .accountFrozen: (nil, "\(account) is frozen")
     case .accountClosed: (nil, "\(account) is closed")
     case .aboveCeiling: ("amount", "the receiver\(name) would rise above its ceiling")
-    case .accountExists:
-      ("account", "the account\(name) exists in this currency")
-    case .versionDiffers:
-      ("expected_version", "the account\(name) has another version")
+    case .accountExists: ("account", "the account\(name) exists in this currency")
+    case .versionDiffers: ("expected_version", "the account\(name) has another version")
     case .balanceNotZero: ("state", "only an account with a balance of 0 can be closed")
     case .currencyExists: ("currency", "the ledger has this currency already")
     case .holdUnknown: ("hold", "no applied hold has this id")
     case .holdCaptured: ("hold", "a capture has ended the hold")
-    case .holdVoided:
-      ("hold", "the hold was voided")
-    case .holdExpired:
-      ("hold", "the hold has expired")
+    case .holdVoided: ("hold", "the hold was voided")
+    case .holdExpired: ("hold", "the hold has expired")
     case .amountTooPrecise: ("amount", "the amount has more decimals than the original's currency")
-    case .aboveHold:
-      ("amount", "the amount is more than remains of the hold")
-    case .belowCaptured:
-      ("amount", "the new total must be more than was captured")
-    case .paymentUnknown:
-      ("payment", "no applied payment or capture has this id")
+    case .aboveHold: ("amount", "the amount is more than remains of the hold")
+    case .belowCaptured: ("amount", "the new total must be more than was captured")
+    case .paymentUnknown: ("payment", "no applied payment or capture has this id")
     case .aboveRefundable: ("amount", "less than that remains to be refunded")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
     case .holdsOpen: ("state", "only an account without open holds can be closed")
-    case .checkFailed:
-      (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")
+    case .checkFailed: (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")
     case .currenciesFull:
       ("currency", "the ledger has 10,000 currencies with long codes or many decimals")
     case .periodClosed:
@@ -189,11 +184,13 @@ package struct Rejection: Error, Hashable, Sendable {
         faulty == .through
           ? "that day is closed already" : "its date is closed"
       )
-    case .periodNotOver:
-      ("through", "that day is not certainly over")
+    case .periodNotOver: ("through", "that day is not certainly over")
     case .zoneDiffers: (nil, "the rule books.zone has just changed")
-    case .periodChanged:
-      ("unchanged_since", "the figures may have changed")
+    case .periodChanged: ("unchanged_since", "the figures may have changed")
+    case .aboveSpendingLimit: ("amount", "the sender\(name) would exceed its spending limit")
+    case .amountChanged: ("expected_amount", "the hold has a different total")
+    case .operationUnknown:
+      ("operation", "no applied operation that moves or reserves money has this id")
     case .applied, .duplicate, .noted, .idReused: (nil, code.name)
     }
   }

@@ -93,7 +93,8 @@ package struct StepName: Hashable, Sendable {
 ///
 /// In a record: both lists, each as u8 count and texts.
 package struct OperationScope: Hashable, Sendable {
-  /// The prefixes of its role `pay`. An empty one covers all accounts.
+  /// The prefixes of its role `pay`, or in an annotation of its role `annotate`. An empty one
+  /// covers all accounts.
   package let paying: [[UInt8]]
   /// The prefixes of its role `capture`.
   package let capturing: [[UInt8]]

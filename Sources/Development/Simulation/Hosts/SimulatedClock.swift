@@ -5,8 +5,9 @@ package import NodeRuntime
 /// The monotonic clock has a constant rate error and never jumps. The system clock has its own rate
 /// error and an offset, can be set in both directions, and can stop.
 package struct SimulatedClock: Sendable {
-  /// True time at the start of the world, nanoseconds since 1970.
-  package static let worldStartNanoseconds: Int64 = 1_790_000_000_000_000_000
+  /// True time at the start of the world, nanoseconds since 1970. Six seconds later it is Monday,
+  /// 2027-02-01, so spending limits enter a new day, week and month.
+  package static let worldStartNanoseconds: Int64 = 1_801_439_994_000_000_000
 
   private let monotonicStart: Int64
   private let monotonicDrift: Int64

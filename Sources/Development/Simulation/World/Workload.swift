@@ -68,7 +68,7 @@ struct Workload {
     accounts = (0..<options.accountCount).map { Array("account\($0)".utf8) }
   }
 
-  private static let today = Day(at: SimulatedClock.worldStartNanoseconds)
+  private static let today = Day(at: SimulatedClock.worldStartNanoseconds) + 1
 
   /// UTC, and a zone in two editions. In these a day ends within the first seconds of a world, and
   /// the clocks are then set back across midnight and forward again.
@@ -76,7 +76,7 @@ struct Workload {
     [.utc]
     + [3, 5].compactMap { (seconds: Int64) in
       let midnight = SimulatedClock.worldStartNanoseconds / 1_000_000_000 + seconds
-      let offset = -Int(midnight % 86_400)
+      let offset = Int(today.start / 1_000_000_000 - midnight)
       let changes = [(midnight + 2, offset - 3600), (midnight + 5, offset)].map(
         BookZone.Change.init)
       return BookZone("Simulated/Town", offset: offset, changes: changes)
@@ -107,6 +107,9 @@ struct Workload {
       if variant == 0 { request = ClientOperation(draft) }
       if variant == 2 || variant == 3 {
         request = ClientOperation(id: draft.id, RandomOperations.conditional(draft, using: &own))
+      }
+      if variant == 4, let target = earlier.randomElement(using: &own) {
+        request.content = RandomOperations.following(target, using: &own)
       }
       if variant > 10 {
         request = RandomOperations.dated(request, today: Self.today, zones: Self.zones, using: &own)

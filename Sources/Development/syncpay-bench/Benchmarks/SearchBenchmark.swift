@@ -5,11 +5,13 @@ import PlainText
 
 /// Measures searches in a long log, and what the index costs under a steady load.
 struct SearchBenchmark: Sendable {
-  private static let accountCount = 10_000
   private static let pageCount = 20
   private static let listsPerSecond = 50
 
   private let settings: SearchCommand
+
+  /// Each account receives ten payments. Every thousandth account is overdrawn instead.
+  private var accountCount: Int { max(settings.operations / 10, 1) }
 
   init(_ settings: SearchCommand) { self.settings = settings }
 
@@ -23,9 +25,9 @@ struct SearchBenchmark: Sendable {
     let row = try await IndexedNode.running(
       daemon: settings.node.daemon, overrides: settings.node.overrides
     ) { node in
-      let rate = try await node.fill(settings.operations, Self.payment)
+      let rate = try await node.fill(settings.operations, payment)
       let bytes = try await node.metric("index_size_bytes") / Double(settings.operations)
-      return try await searches(node) + [
+      return try await searches(node) + accountLists(node) + [
         .real("indexed_per_second", rate), .real("index_bytes_per_operation", bytes, decimals: 1),
         .count("node_mb", node.cluster.residentByteCount >> 20),
       ]
@@ -36,24 +38,32 @@ struct SearchBenchmark: Sendable {
     return section
   }
 
-  /// Its reference and one pair are its own. All have the other pair.
-  private static func payment(_ number: Int) -> String {
-    #"{"type":"payment","transaction_id":"p-\#(number)","sender":"busy","amount":1,"#
-      + #""receiver":"account-\#(number % accountCount)","reference":"Order \#(number)","#
+  /// Each payment has its own reference, amount and pair, and one pair that all payments share.
+  private func payment(_ number: Int) -> String {
+    let account: Int = number % accountCount
+    let (own, other): (String, String) =
+      account % 1000 == 0 ? ("sender", "receiver") : ("receiver", "sender")
+    return #"{"type":"payment","transaction_id":"p-\#(number)","amount":\#(number + 1)e-2,"#
+      + #""\#(own)":"users/\#(account)/main","\#(other)":"busy","reference":"Order \#(number)","#
       + #""metadata":{"order":"\#(number)","channel":"web"}}"#
   }
 
   private func searches(_ node: IndexedNode) async throws -> [Field] {
     var random = SeededGenerator(seed: settings.shared.seed)
-    let names = ["rare_ms", "common_ms", "oldest_common_ms", "both_ms", "account_ms"]
+    let names = [
+      "rare_ms", "common_ms", "oldest_common_ms", "both_ms", "account_ms", "prefix_ms", "amount_ms",
+    ]
     var times = names.map { _ in [Double]() }
     for _ in 0..<settings.samples {
       let number = Int.random(in: 0..<settings.operations, using: &random)
+      let account: Int = number % accountCount
       let queries = [
         ("reference=Order+\(number)", number), ("metadata.channel=web", settings.operations - 1),
         ("metadata.channel=web&order=asc", 0),
         ("metadata.channel=web&metadata.order=\(number)", number),
-        ("account=account-\(number % Self.accountCount)&order=asc", number % Self.accountCount),
+        ("account=users/\(account)/main&order=asc", account),
+        ("prefix=users/\(account)/&order=asc", account),
+        ("currency=USD&amount=\(number + 1)e-2", number),
       ]
       for (kind, (query, first)) in queries.enumerated() {
         let (time, text) = try await node.time(
@@ -66,6 +76,34 @@ struct SearchBenchmark: Sendable {
       }
     }
     return zip(names, times).map { .real($0, Spread($1).median, decimals: 2) }
+  }
+
+  /// Measures the time for all pages of two filters that look at every account.
+  private func accountLists(_ node: IndexedNode) async throws -> [Field] {
+    let cases: [(name: String, query: String, count: Int)] = [
+      ("overdrawn_ms", "currency=USD&balance_max=-0.01", (accountCount + 999) / 1000),
+      ("frozen_ms", "state=frozen", 0),
+    ]
+    var fields: [Field] = []
+    for (name, query, expected) in cases {
+      var times: [Double] = []
+      for _ in 0..<5 {
+        var (total, count, cursor): (Double, Int, String?) = (0, 0, "")
+        while let rest = cursor {
+          let (time, text) = try await node.time(
+            "GET /v1/accounts?prefix=users/&limit=1000&" + query + rest)
+          let page: JSONDocument = try JSONDocument(parsing: text)
+          (total, count) = (total + time, count + (page["accounts"]?.elements?.count ?? 0))
+          cursor = page["next_cursor"]?.text.map { "&cursor=" + $0 }
+        }
+        guard count == expected else {
+          throw CommandFailure(.refused, "\(query) found \(count) accounts instead of \(expected).")
+        }
+        times.append(total)
+      }
+      fields.append(.real(name, Spread(times).median, decimals: 1))
+    }
+    return fields
   }
 
   /// New nodes with the index and without it take turns.
@@ -93,7 +131,7 @@ struct SearchBenchmark: Sendable {
         let (start, count) = (ContinuousClock.now, settings.rate / Self.listsPerSecond)
         for list in 0..<Int(settings.seconds * Double(Self.listsPerSecond)) {
           try await Task.sleep(until: start + .seconds(list) / Self.listsPerSecond)
-          try await other.make(list * count..<(list + 1) * count, Self.payment)
+          try await other.make(list * count..<(list + 1) * count, payment)
         }
       }
       return (time, try await node.metric("index_lag_events"))

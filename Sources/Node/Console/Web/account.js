@@ -1,12 +1,12 @@
 // The view of one account.
 
 import { trail } from "./accounts.js";
-import { block, holdButtons, pay, setLimits, setState } from "./actions.js";
+import { block, holdButtons, pay, setLimits, setSpendingLimit, setState } from "./actions.js";
 import { Problem, accountPath, get, may, request } from "./api.js";
 import { lineChart } from "./chart.js";
 import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, link, money, note, operationLink, pager, save, table } from "./dom.js";
 import { count, grouped, minorUnits, moment } from "./format.js";
-import { change } from "./steps.js";
+import { change, spendingLimit } from "./steps.js";
 
 /** @typedef {import("./types.js").Account} Account */
 /** @typedef {import("./types.js").Entry} Entry */
@@ -82,9 +82,12 @@ const references = ({ reference, original_reference: original }) => h("span", {}
 const terms = (found) => card("Limits and state", facts([
   ["State", badge(found.state === "open" ? "good" : "warning", found.state)],
   ["Floor", found.floor === null ? "by the cluster's rule" : found.floor === "unlimited" ? "none" : money(found.floor)],
-  ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ["Version", count(found.version)],
+  ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ["Spending limit", spendingLimit(found.spending_limit)],
+  ["Spent in this period", found.spending_limit?.spent && money(found.spending_limit.spent)],
+  ["Resets", found.spending_limit?.resets && `${moment(found.spending_limit.resets)} UTC`], ["Version", count(found.version)],
   ...Object.entries(found.metadata).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
-]), may("accounts", found.account) && h("p", {}, button("Change limits…", () => setLimits(found))));
+]), may("accounts", found.account) && h("p", { class: "tools" },
+  button("Change limits…", () => setLimits(found)), button("Spending limit…", () => setSpendingLimit(found))));
 
 /** @type {import("./types.js").View} */
 export async function account(query) {

@@ -21,7 +21,8 @@ import { cause, entryTable } from "./steps.js";
  * The options of the commands that are not named like their fields.
  * @type {Record<string, ?string>}
  */
-const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", timeout_seconds: "timeout-seconds", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null };
+const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", timeout_seconds: "timeout-seconds", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null,
+  spending_limit: "spending-limit", expected_amount: "expected-amount", key: "metadata", value: null };
 
 /**
  * What the API takes for the words of forms and commands.
@@ -29,9 +30,18 @@ const options = { sender: "from", receiver: "to", transaction_id: "id", value_da
  */
 const meanings = { "final=false": false, "floor=rule": null, "ceiling=none": null };
 
-/** @param {Record<string, string | number>} body */
-const meant = (body) => Object.fromEntries(Object.entries(body).map(([name, value]) =>
-  [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : name === "timeout_seconds" ? Number(value) : value]));
+/**
+ * Turns the flat fields of a form into the body of a request.
+ * @param {Record<string, string | number>} body
+ */
+function meant({ spending_limit: limit, per, key, value: text = "", ...body }) {
+  return {
+    ...Object.fromEntries(Object.entries(body).map(([name, value]) =>
+      [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : name === "timeout_seconds" ? Number(value) : value])),
+    ...limit ? { spending_limit: limit === "none" ? null : { amount: limit, per } } : {},
+    ...key ? { metadata: { [key]: text } } : {},
+  };
+}
 
 const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
   .map((byte) => byte.toString(16).padStart(2, "0")).join("")}`;
@@ -39,7 +49,8 @@ const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
 /** @param {Action} action @param {Record<string, string | number>} body */
 function commandLine({ command, subject }, body) {
   const flags = Object.entries(body).flatMap(([name, value]) =>
-    options[name] === null ? [] : name === "final" ? ["--not-final"] : [`--${options[name] ?? name}=${value}`]);
+    options[name] === null || (name === "per" && body.spending_limit === "none") ? [] : name === "final" ? ["--not-final"]
+      : [`--${options[name] ?? name}=${value}${name === "key" ? `=${body.value ?? ""}` : ""}`]);
   const argument = subject?.(/** @type {Record<string, string>} */ (body));
   const node = `--node=${new URL(".", location.href).href.slice(0, -1)}`;
   return shell(["syncpay", ...command, ...flags, node, ...argument ? ["--", argument] : []]);
@@ -98,8 +109,9 @@ function ask(action) {
     if (answer instanceof Problem) return void fill(result, banner("bad", given(answer.message)));
     if (answer.status !== "applied") return void fill(result, cause(answer), ...warnings, note("This was a dry run: nothing is logged."));
     // The answer has the decimals of the currency.
-    const vague = /** @type {const} */ (["amount", "floor", "ceiling"])
-      .find((name) => /^-?[1-9]\d{0,2}\.\d{3}$/.test(typed[name]?.trim() ?? "") && !/\.\d{3}/.test(answer[name] ?? ""));
+    const read = { ...answer, spending_limit: answer.spending_limit?.amount };
+    const vague = /** @type {const} */ (["amount", "floor", "ceiling", "spending_limit"])
+      .find((name) => /^-?[1-9]\d{0,2}\.\d{3}$/.test(typed[name]?.trim() ?? "") && !/\.\d{3}/.test(read[name] ?? ""));
     if (vague) {
       const text = typed[vague].trim();
       return void fill(result, banner("bad", `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}.`));
@@ -197,6 +209,22 @@ export const setLimits = ({ account, currency, floor, ceiling, version }) => ask
   command: ["accounts", "set"], subject: () => account,
 });
 
+/** @param {import("./types.js").Account} account */
+export const setSpendingLimit = ({ account, currency, spending_limit: limit, version }) => ask({
+  title: `Spending limit of ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, expected_version: version },
+  fields: [required("An amount, or none", "spending_limit", limit?.amount ?? "none"),
+    field("Per (UTC)", h("select", { name: "per" }, ...["day", "week", "month"].map((per) => h("option", { selected: per === limit?.per }, per)))),
+    note("A new amount keeps what was spent. A new period starts again at 0.")],
+  command: ["accounts", "set"], subject: () => account,
+});
+
+/** @param {string} id */
+export const annotate = (id) => ask({
+  title: `Annotate ${id}`, path: `v1/operations/${encodeURIComponent(id)}/annotate`, command: ["annotate"], subject: () => id,
+  fields: [field("Key", input("key", "", { required: true, pattern: "[^=]+" })), field("Value", input("value")),
+    note("A later value replaces this one, but nothing can be erased from the log.")],
+});
+
 /** @param {string} id @param {number | undefined} member @param {?string} rest Null for a whole group. */
 export const refund = (id, member, rest) => ask({
   title: `Refund ${id}`, path: `v1/payments/${encodeURIComponent(id)}/refund`, fixed: { member },
@@ -220,6 +248,7 @@ export function holdButtons({ hold, member, state, sender, receiver, amount: tot
   }));
   const rest = field("What is not captured", h("select", { name: "final" }, new Option("is released", ""), new Option("stays reserved", "false")));
   const changes = [amount(`the total so far: ${total}`),
-    field("Expires after, in seconds", input("timeout_seconds", "", { type: "number", placeholder: "unchanged" }))];
+    field("Expires after, in seconds", input("timeout_seconds", "", { type: "number", placeholder: "unchanged" })),
+    field("Only if the total is still", input("expected_amount", "", { inputmode: "decimal", placeholder: "any amount" }))];
   return [...may("pay", sender) ? [ending("Adjust", changes)] : [], ending("Void", []), ending("Capture", [amount(remaining), rest])];
 }

@@ -228,7 +228,7 @@ function decimal(units, decimals) {
 /** @type {Record<number, string>} */
 const types = {
   1: "payment", 4: "open_account", 12: "change_account", 13: "define_currency", 14: "payment", 15: "hold",
-  16: "capture", 17: "void", 18: "refund", 19: "group", 23: "close_period", 24: "adjust_hold",
+  16: "capture", 17: "void", 18: "refund", 19: "group", 23: "close_period", 24: "adjust_hold", 26: "annotate",
 };
 
 /** @param {Uint8Array} bytes @returns {LoggedRecord} */
@@ -262,6 +262,10 @@ function readRecord(bytes) {
     const amount = `${decimal(reader.varint(), decimals)} ${currency}`;
     const mark = reader.integer(1);
     facts.unshift(["Amount", mark === 4 ? `${amount}, forced` : mark ? `at most ${amount}` : amount]);
+  } else if (kind === 26) {
+    facts.push(["Of", reader.text(reader.short())]);
+    reader.bytes(2);
+    for (let count = reader.integer(1); count > 0; count--) facts.push(["Annotation", `${reader.text()}: ${reader.text()}`]);
   } else if ([16, 17, 18, 24].includes(kind)) facts.push(["Of", reader.text(reader.short())]);
   else if ([4, 12].includes(kind)) facts.push(["Currency", reader.currency()[0]], ["Account", reader.text()]);
   return { type, id, facts };
@@ -342,7 +346,8 @@ async function isIncluded(leaf, index, path, { size, root }) {
 const rejections = `transaction_id_reused balance_overflow same_account currency_exponent_mismatch accounts_full insufficient_funds
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
-  holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed below_captured`.split(/\s+/);
+  holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed below_captured
+  above_spending_limit amount_changed operation_unknown`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {

@@ -1,13 +1,13 @@
 // The view of one operation.
 
-import { holdButtons, refund } from "./actions.js";
+import { annotate, holdButtons, refund } from "./actions.js";
 import { get, may } from "./api.js";
 import { accountLink, badge, banner, button, card, columns, facts, given, h, heading, link, money, note, operationLink, table } from "./dom.js";
 import { capital, count, duration, exactTime, moment, words } from "./format.js";
 import { readOrder, refundable } from "./lineage.js";
 import { timeline } from "./order.js";
 import { receiptCard } from "./receipt.js";
-import { cause, entryTable, forced, originalOf, parties } from "./steps.js";
+import { cause, entryTable, forced, originalOf, parties, spendingLimit, stepsOf } from "./steps.js";
 
 /** @typedef {import("./types.js").Operation} Operation */
 /** @typedef {import("./lineage.js").Part} Part */
@@ -58,6 +58,20 @@ function refundButton({ transaction_id: id, operations }, own) {
     button(operations ? "Refund all…" : "Refund…", () => refund(id, undefined, operations ? null : refundable(open[0])));
 }
 
+/** @param {Operation} shown */
+function annotateButton(shown) {
+  const steps = stepsOf(shown).filter(({ type }) => ["payment", "hold", "adjust_hold", "capture", "refund"].includes(type));
+  return shown.status === "applied" && steps.length > 0 && steps.every(({ sender }) => may("annotate", sender)) &&
+    button("Annotate…", () => annotate(shown.transaction_id));
+}
+
+/** @param {Operation} shown */
+const annotationCard = ({ transaction_id: id, annotations, annotations_truncated: isCut, annotations_unavailable: isUnknown }) =>
+  isUnknown ? card("Annotations", note("This node's index is not ready, so annotations cannot be shown. Try again later."))
+    : annotations && card("Annotations", facts(Object.entries(annotations).map(([key, value]) => [key, given(value)])),
+      isCut && note("Only the newest pairs are shown."),
+      h("p", { class: "pager" }, link("operations", { original: id, type: "annotate" }, "Their history →")));
+
 /** @type {import("./types.js").View} */
 export async function operation(query, signal) {
   const id = query.get("id") ?? "";
@@ -69,7 +83,7 @@ export async function operation(query, signal) {
   const [{ currency }, original] = [shown, originalOf(shown)];
   const named = (/** @type {string | undefined} */ name) => name && accountLink(name, currency);
   return [
-    heading(capital(words(shown.type)), id, ...hold ? holdButtons(hold) : [], refundButton(shown, own)),
+    heading(capital(words(shown.type)), id, ...hold ? holdButtons(hold) : [], annotateButton(shown), refundButton(shown, own)),
     shown.status === "applied" ? banner("good", `Applied as event ${count(shown.event.sequence)}.`) : cause(shown),
     columns(
       card("What was asked", facts([
@@ -79,12 +93,15 @@ export async function operation(query, signal) {
         [shown.hold ? "Its hold" : "Its payment", original && operationLink(original)],
         ["The rest of the hold", shown.type === "capture" && (shown.final ? "is released" : "stays reserved")],
         ["Limits", shown.force && forced()], ["New timeout", shown.type === "adjust_hold" && !!shown.timeout_seconds && duration(shown.timeout_seconds)],
+        ["Expected total", shown.expected_amount && money(shown.expected_amount)],
+        ["Spending limit", "spending_limit" in shown && spendingLimit(shown.spending_limit)],
+        ["Annotated operation", shown.operation && operationLink(shown.operation)],
         ["Value date", shown.value_date], ["Closed through", shown.through], ["Zone", shown.zone],
         ["Reference", shown.reference && given(shown.reference)],
         ...Object.entries(shown.metadata ?? {}).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
         ["Sent by", given(shown.principal ?? "a client without credentials")],
       ])),
-      hold && holdCard(hold), time(shown.event.stamp)),
+      hold && holdCard(hold), annotationCard(shown), time(shown.event.stamp)),
     shown.operations && members(shown, own),
     (order.operations.length > 1 || !order.isWhole || own.some(({ now }) => now?.state === "expired")) && card("Related", ...timeline(order, false),
       h("p", { class: "pager" }, link("order", { id }, "The whole order →"))),

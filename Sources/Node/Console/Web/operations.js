@@ -12,7 +12,7 @@ const pageCount = 50;
 const savedCountMax = 100000;
 // The types that make postings come first.
 const types = [...new Set([...postingTypes, "group", ...operationTypes])].filter((type) => operationTypes.includes(type));
-const names = ["reference", "pair", "account", "currency", "type", "status", "first", "last", "original", "includes", "force", "value_date_from", "value_date_through"];
+const names = ["reference", "pair", "account", "currency", "type", "status", "first", "last", "original", "includes", "force", "value_date_from", "value_date_through", "prefix", "amount"];
 
 /**
  * The filters of the API for those of the address.
@@ -39,7 +39,7 @@ const rows = (operation) => stepsOf(operation).filter((step) => !step.hidden).ma
   const metadata = { ...operation.metadata, ...step.metadata };
   return [
     operation.event.sequence, `${timeOf(operation).replace(" ", "T")}Z`, operation.transaction_id, step.type, operation.status, operation.code,
-    step.sender ?? step.account, step.receiver, step.amount, step.currency, step.reference ?? operation.reference, originalOf(step),
+    step.sender ?? step.account, step.receiver, step.amount, step.currency, step.reference ?? operation.reference, originalOf(step) ?? step.operation,
     operation.value_date, Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : "", operation.principal, step.force ? "true" : "",
   ].map(cell).join(",");
 });
@@ -71,7 +71,9 @@ function filterForm(query) {
   const setCount = names.filter((name) => query.get(name)).length;
   return h("details", { open: innerWidth > 832 }, h("summary", {}, setCount ? `Filters (${setCount} set)` : "Filters"),
     filters("operations", query, "Filter", text("Reference", "reference"), text("Metadata", "pair", { placeholder: "order:17" }),
-      text("Account", "account"), text("Currency", "currency"), text("Of the hold or payment", "original", { placeholder: "its id" }),
+      text("Account", "account"), text("Names under", "prefix", { placeholder: "wallets/" }),
+      text("Amount", "amount", { inputmode: "decimal", placeholder: "with a currency" }), text("Currency", "currency"),
+      text("Of the hold or payment", "original", { placeholder: "its id" }),
       field("Type", choice("type", query.get("type"), types)), field("Outcome", choice("status", query.get("status"), ["applied", "rejected"])),
       text("Logged from (UTC)", "first", { type: "date" }), text("Logged through", "last", { type: "date" }),
       field("Is or contains", choice("includes", query.get("includes"), types)), field("Forced", choice("force", query.get("force"), ["true"])),

@@ -65,9 +65,12 @@ export const cause = ({ code, error = "", member, operations }) => banner("bad",
  */
 export function change({ type, amount, force }, held) {
   const effect = { hold: " held", adjust_hold: " in total", void: " released", expiry: " released" }[type];
-  if (held && effect) return h("span", { class: "aside" }, money(held), effect);
+  if (held && effect) return h("span", { class: "aside" }, force && forced(), force && " ", money(held), effect);
   return force ? h("span", {}, forced(), " ", money(amount)) : money(amount);
 }
+
+/** @param {import("./tables.js").SpendingLimit | null | undefined} limit */
+export const spendingLimit = (limit) => limit ? h("span", {}, money(limit.amount), ` per ${limit.per}`) : "none";
 
 export const forced = () => badge("warning", "forced");
 
@@ -83,7 +86,7 @@ export const entryTable = (operation) => table(["Account", "Type", ">Change", ">
  */
 export const stepLine = (step, ...more) => h("div", { class: "step" },
   h("span", { class: "kind" }, step.hidden ? "hidden" : words(step.type)),
-  h("span", { class: "what" }, parties(step), step.force && forced(), step.reference && h("q", {}, given(step.reference)), ...more),
+  h("span", { class: "what" }, parties(step), step.operation && operationLink(step.operation), step.force && forced(), step.reference && h("q", {}, given(step.reference)), ...more),
   step.amount && money(step.amount, step.currency));
 
 /**

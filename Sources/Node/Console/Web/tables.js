@@ -13,6 +13,7 @@ export const operationTypes = [
   "group",
   "close_period",
   "adjust_hold",
+  "annotate",
 ];
 
 /** The types of postings, and so of entries. */
@@ -60,6 +61,9 @@ export const outcomeCodes = [
   "zone_differs",
   "period_changed",
   "below_captured",
+  "above_spending_limit",
+  "amount_changed",
+  "operation_unknown",
 ];
 
 /** @typedef {string} Decimal */
@@ -81,6 +85,7 @@ export const outcomeCodes = [
  * @property {number} version
  * @property {number} entry_count
  * @property {Metadata} metadata
+ * @property {SpendingLimit | null} [spending_limit]
  */
 
 /**
@@ -124,4 +129,12 @@ export const outcomeCodes = [
  * @property {number | null} timeout_seconds
  * @property {string} [reference]
  * @property {number} sequence
+ */
+
+/**
+ * @typedef {object} SpendingLimit
+ * @property {Decimal} amount
+ * @property {string} per
+ * @property {Decimal} [spent]
+ * @property {string} [resets]
  */

@@ -12,10 +12,12 @@
  * @typedef {{type: string, sender?: string, receiver?: string, account?: string, amount?: string,
  *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
  *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string,
- *   final?: boolean, force?: boolean, timeout_seconds?: ?number, hidden?: boolean}} Step
+ *   final?: boolean, force?: boolean, timeout_seconds?: ?number, hidden?: boolean, operation?: string,
+ *   expected_amount?: string, spending_limit?: ?import("./tables.js").SpendingLimit}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
  *   entries?: Entry[], operations?: Step[], refunded?: string, value_date?: string, through?: string, zone?: string,
+ *   annotations?: Record<string, string>, annotations_truncated?: boolean, annotations_unavailable?: boolean,
  *   refunded_members?: {member: number, refunded: string}[]}} Operation
  * @typedef {{operations: Operation[], next_cursor: ?string}} OperationPage
  * @typedef {{name: string, role: string, health: string, client: ?string, lag_batches: ?number}} Member

@@ -22,6 +22,7 @@ extension NodeResources {
         guard settled.isDuplicate, request.principal != settled.operation.principal,
           !scope.includes(settled.operation.scope)
         else { continue }
+        if request.content.annotation != nil { break }
         guard let rejection = settled.rejection else {
           let step = settled.steps.first { !scope.allows($0) }
           foreign[place] = step.map { $0.entry.step?.member ?? 0 }
@@ -52,8 +53,9 @@ extension NodeResources {
     for (place, member) in foreign {
       let request = requests[requests.startIndex + place]
       let isRefund = request.members[member].references.contains(where: \.mayBePayment)
+      let code: OutcomeCode = isRefund ? .paymentUnknown : .holdUnknown
       let rejection = Rejection(
-        isRefund ? .paymentUnknown : .holdUnknown,
+        request.content.annotation == nil ? code : .operationUnknown,
         member: request.isGroup ? member : nil)
       // A rejection that says no more than this stays a repetition.
       guard (try? results[place].get())?.rejection != rejection else { continue }

@@ -17,6 +17,15 @@ struct HiddenParts: Sendable {
   /// `viewer`: see ``RequestParty/viewer``.
   init(of decided: DecidedOperation, from viewer: RequestParty) {
     let operation: ClientOperation = decided.operation
+    // The receipt of an annotation has its target's fingerprint, which would let a reader test
+    // guesses at the hidden legs.
+    if decided.annotatedEvent != nil,
+      decided.attempts.contains(where: {
+        !viewer.covers($0.sender.name) && !viewer.covers($0.receiver.name)
+      })
+    {
+      withHiddenSteps = [nil]
+    }
     guard viewer.isLimited, decided.expired == nil, operation.content.stepCountMax > 1 else {
       return
     }

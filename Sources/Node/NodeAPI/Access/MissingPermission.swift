@@ -41,13 +41,15 @@ extension DecidedOperation {
     switch type(of: leg).kind {
     case .refund: "a refund needs the role pay for each account that returns money"
     case .adjustHold: "an adjustment needs the role pay for the hold's sender"
+    case .annotate: "an annotation needs the role annotate for every sender of the operation"
     default: "it needs the role pay for the hold's sender, or capture for its receiver"
     }
   }
 
   /// Names the missing permission, if the referenced operation exists and `party` may read it.
   fileprivate func denial(_ originals: Originals, to party: RequestParty) -> String? {
-    guard let leg = unknownLeg, let scope = operation.scope, let reference = leg.references.first
+    guard let leg = unknownLeg, let scope = operation.scope, let reference = leg.references.first,
+      leg.annotation == nil
     else { return nil }
     let roles: [AccessRole] = reference.mayBePayment ? [.readEvents] : [.readEvents, .readBalances]
     let readers: [RequestParty] = roles.compactMap(party.with)

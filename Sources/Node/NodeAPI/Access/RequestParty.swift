@@ -41,10 +41,10 @@ package struct RequestParty: Equatable, Sendable {
     }
   }
 
-  /// The party as far as it has a role; nil if it does not have it.
+  /// The party as far as it has a role; nil if it does not have it. `accounts` includes `open`.
   func with(_ role: AccessRole) -> RequestParty? {
     guard let principal else { return self }
-    return RequestParty(principal, rules, roles: [role])
+    return RequestParty(principal, rules, roles: role == .open ? [.open, .accounts] : [role])
   }
 
   /// The party with all accounts whose members of a group it sees.
@@ -64,11 +64,15 @@ package struct RequestParty: Equatable, Sendable {
   /// Throws unless the party has a right that an operation needs.
   func require(_ right: OperationRight) throws(HTTPProblem) {
     guard let party = with(right.role), right.account != nil || !party.isLimited else {
+      let role: String = right.role == .open ? "accounts or open" : right.role.name
+      let extent: String =
+        right.account != nil
+        ? " for the \(right.field)" : right == .force ? "" : " without a prefix"
+      let hint: String =
+        right.role == .accounts && rules.contains { $0.role == .open }
+        ? ". The role open can only open accounts with an explicit floor of 0 or more" : ""
       throw HTTPProblem(
-        403, "role_missing",
-        "\(principal ?? "") needs the role \(right.role.name)"
-          + (right.account != nil
-            ? " for the \(right.field)" : right == .force ? "" : " without a prefix"),
+        403, "role_missing", "\(principal ?? "") needs the role \(role)\(extent)\(hint)",
         field: right.field)
     }
     try party.require(right.account, field: right.field)
@@ -87,6 +91,14 @@ package struct RequestParty: Equatable, Sendable {
       )
     }
     return scope.paying == [[]] ? nil : scope
+  }
+
+  /// Returns the senders whose operations the party may annotate, or nil for all.
+  func annotationScope() throws(HTTPProblem) -> OperationScope? {
+    guard let party = with(.annotate) else {
+      throw HTTPProblem(403, "role_missing", "\(principal ?? "") needs the role annotate")
+    }
+    return party.prefixes.map { OperationScope(paying: $0, capturing: []) }
   }
 
   /// The prefixes of the accounts that begin with `prefix` and that the rules cover: ascending, and

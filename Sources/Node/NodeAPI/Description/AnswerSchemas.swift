@@ -62,7 +62,25 @@ extension APISchema {
       "balance_min?": money, "balance_max?": money, "available_min?": money,
       "available_max?": money, "value_date?": day, "force?": boolean(), "through?": day,
       "zone?": string(),
-      "unchanged_since?": integer(),
+      "unchanged_since?": integer(), "expected_amount?": money,
+      "operation?": string("The id of the annotated operation"),
+      "spending_limit?": named("SpendingLimit").orNull,
+    ])
+
+  private static let brief: APISchema = object(
+    "An operation in a batch request with entries=false",
+    [
+      "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
+      "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
+      "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
+    ])
+
+  private static let spendingLimit: APISchema = object(
+    "A spending limit. Only an account has spent and resets",
+    [
+      "amount": money, "per": word("", SpendingPeriod.allCases.map(\.name)),
+      "spent?": money.described("What counts against the limit in the current period"),
+      "resets?": moment.described("When the next period begins"),
     ])
 
   private static var ledger: [(String, APISchema)] {
@@ -84,6 +102,10 @@ extension APISchema {
         "steps?": array(member, "In the feed with entries=false"),
         "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
         "refunded?": money, "refunded_members?": array(refunded),
+        "annotations?": pairs.described(
+          "In a look-up or a search, the pairs that were added later"),
+        "annotations_truncated?": boolean("Whether only the newest annotations are included"),
+        "annotations_unavailable?": boolean("Whether the index could not supply the annotations"),
       ])
     let entry = Self.entry(
       "The change of one account by one posting, and its sums after that", .listed)
@@ -111,13 +133,6 @@ extension APISchema {
           ["events": array(string()), "entries": array(string())]),
         "position_ids_after?": integer("The webhook-id of later events has their position").orNull,
       ])
-    let brief = object(
-      "An operation in a batch request with entries=false",
-      [
-        "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
-        "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
-        "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
-      ])
     return [
       ("BriefOperation", brief), ("Operation", operation),
       ("Member", asked.described("A leg of a group, or a posting")),
@@ -138,6 +153,7 @@ extension APISchema {
         "account": string(), "floor": string("An amount, unlimited, or null").orNull,
         "ceiling": money.orNull, "state": word("", AccountStatus.allCases.map(\.name)),
         "version": integer(), "entry_count": integer(), "metadata": pairs,
+        "spending_limit?": named("SpendingLimit").orNull,
       ])
     let after = sums.adding(
       "An account after an event",
@@ -169,7 +185,7 @@ extension APISchema {
     return [
       ("BranchPage", object("", ["branches": array(branch), "next_cursor": cursor])),
       ("Findings", object("", ["findings": array(finding)])), ("Identity", identity),
-      ("Statement", statement),
+      ("Statement", statement), ("SpendingLimit", spendingLimit),
       ("Account", account), ("AccountAfterEvent", after), ("AccountAtTime", range),
       ("AccountPage", object("", ["accounts": array(named("Account")), "next_cursor": cursor])),
       ("Totals", object("", ["totals": totals])),

@@ -69,6 +69,7 @@ struct EndpointDescription {
       case "PATCH /v1/accounts/{account}": Self("change_account", making: ChangeAccount.self)
       case "POST /v1/currencies": Self("define_currency", making: DefineCurrency.self)
       case "POST /v1/payments/{payment}/refund": Self("refund", making: RefundOperation.self)
+      case "POST /v1/operations/{operation}/annotate": Self("annotate", making: Annotation.self)
       case "POST /v1/groups": Self("group", making: GroupOperation.self)
       case "POST /v1/periods/close": Self("close_period", making: ClosePeriod.self)
       case "POST /v1/holds": Self("hold", making: HoldOperation.self)

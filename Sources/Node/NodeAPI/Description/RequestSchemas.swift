@@ -24,6 +24,23 @@ extension APISchema {
   private static let member = integer(
     "The position of the referenced leg in its group", 0...GroupOperation.memberCountMax - 1)
 
+  private static let unsigned: APISchema = anyOf([
+    digits.example("50.00"), number().with("minimum", 0),
+  ])
+  private static let metadata: APISchema = map(
+    string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased"
+  ).with("maxProperties", Metadata.pairCountMax)
+  private static let spendingLimit: APISchema = object(
+    "The most that the account may spend in each period. Null removes the limit",
+    ["amount": unsigned, "per": choice("A period in UTC", SpendingPeriod.allCases.map(\.name))]
+  ).closed
+
+  private static func isRequired(_ name: String, in type: any OperationContent.Type) -> Bool {
+    ["account", "sender", "receiver", "hold", "payment", "decimals", "operations", "through"]
+      .contains(name) || name == "amount" && type.fieldNames.contains("sender")
+      || type.kind == .defineCurrency || type.kind == .annotate
+  }
+
   /// A field of an operation. Null counts as absent, except where the text says what it means.
   private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
     -> Field?
@@ -36,6 +53,7 @@ extension APISchema {
       case "currency" where type.kind == .defineCurrency:
         currency.described("A code outside ISO 4217").example("PTS")
       case "hold", "payment": id.described("The id of the referenced hold or payment")
+      case "operation": id.described("The id of the operation to annotate")
       case "currency": currency
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
       case "amount" where type.kind == .detailedPayment && place == .group:
@@ -49,7 +67,7 @@ extension APISchema {
       case "amount" where type.kind == .adjustHold:
         amount.described(
           "The new total, including what was captured. Needed without timeout_seconds")
-      case "force": boolean("Ignore floors, ceilings, and the states frozen and receive_only")
+      case "force": boolean("Ignore all limits, and the states frozen and receive_only")
       case "amount": amount.described("By default all that remains")
       case "floor":
         anyOf(
@@ -66,9 +84,9 @@ extension APISchema {
       case "expected_version":
         integer("Reject it if the version is another").with("minimum", 0).with(
           "maximum", UInt64.max)
-      case "metadata":
-        map(string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased")
-          .with("maxProperties", Metadata.pairCountMax)
+      case "metadata": type.kind == .annotate ? metadata.with("minProperties", 1) : metadata
+      case "spending_limit": spendingLimit
+      case "expected_amount": unsigned.described("Reject it if the hold has a different total")
       case "reference": reference
       case "balancing": choice("Whose limit lowers the amount", Balancing.allCases.map(\.name))
       case "timeout_seconds": integer("When it expires", 1...Int(HoldOperation.timeoutSecondsMax))
@@ -82,10 +100,7 @@ extension APISchema {
           "maxItems", GroupOperation.memberCountMax)
       default: nil
       }
-    let isRequired =
-      ["account", "sender", "receiver", "hold", "payment", "decimals", "operations", "through"]
-      .contains(name)
-      || name == "amount" && isPaying || name == "currency" && type.kind == .defineCurrency
+    let isRequired: Bool = isRequired(name, in: type)
     return schema.map { isRequired ? Field(name, $0) : Field(name + "?", $0.orNull) }
   }
 
@@ -107,7 +122,7 @@ extension APISchema {
 
   /// An operation, with the fields that its parser allows.
   static func operation(_ type: any OperationContent.Type, _ place: Place) -> APISchema {
-    let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment"]
+    let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment", "operation"]
     var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
       .compactMap { field($0, of: type, place) }
     if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
@@ -226,7 +241,7 @@ extension APISchema {
       case "time": choice("Respond when the timestamp's latest time has passed", ["certain"])
       case "currency": currency
       case "account": Self.name
-      case "prefix": string("Only accounts that begin with this text")
+      case "prefix" where !isSearch: string("Only accounts that begin with this text")
       case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")
       case "order": choice("\(isSearch ? "desc" : "asc") by default", ["asc", "desc"])
       case "limit": integer("The maximum size of the page", 1...limitMax)
@@ -259,7 +274,14 @@ extension APISchema {
     switch name {
     case QueryText.pairParameter:
       string("Only those with this pair of metadata; write its key in the place of KEY")
-    case "original": id.described("Only what names this operation as its hold or its payment")
+    case "original": id.described("Only operations that refer to this one")
+    case "prefix":
+      string("Only operations of accounts with this prefix, which must end in /")
+        .with("pattern", "/$").example("wallets/")
+    case "amount": digits.described("Only operations with a leg of this amount; needs currency")
+    case "balance_min": limit.described("Only accounts with at least this balance; needs currency")
+    case "balance_max": limit.described("Only accounts with at most this balance; needs currency")
+    case "state": choice("Only accounts in this state", AccountStatus.allCases.map(\.name))
     case "includes":
       string("Only these types, and groups that have one; with commas between them")
         .with(

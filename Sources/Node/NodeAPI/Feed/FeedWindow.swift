@@ -249,6 +249,6 @@ struct FeedWindow: Sendable {
       }
       return events
     }
-    return try await node.withAttempts(events, for: purpose)
+    return try await node.withTargets(node.withAttempts(events, for: purpose), for: purpose)
   }
 }

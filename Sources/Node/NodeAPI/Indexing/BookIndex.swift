@@ -53,6 +53,8 @@ package final class BookIndex: Sendable {
   private let (writers, readers) = (
     NIOThreadPool(numberOfThreads: 1), NIOThreadPool(numberOfThreads: 2)
   )
+  /// Look-ups by id have their own thread, so that they never wait for a search or a report.
+  private let lookups: NIOThreadPool = NIOThreadPool(numberOfThreads: 1)
   private let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
@@ -64,8 +66,7 @@ package final class BookIndex: Sendable {
   ) {
     terms = IndexedTerms(metadataKeys: searchedKeys)
     (directory, self.node, self.logger) = (dataDirectory + "/index", node, logger)
-    writers.start()
-    readers.start()
+    for pool in [writers, readers, lookups] { pool.start() }
   }
 
   private var isStopping: Bool { progress.withLock { $0.isStopping } }
@@ -95,7 +96,7 @@ package final class BookIndex: Sendable {
       }
       await ticks
     }
-    for pool in [writers, readers] { try? await pool.shutdownGracefully() }
+    for pool in [writers, readers, lookups] { try? await pool.shutdownGracefully() }
   }
 
   private func tick() async {
@@ -237,7 +238,39 @@ extension BookIndex {
   /// Waits until the store has all that this node has applied, and returns the last of those
   /// events. Throws if that takes too long.
   func awaitApplied() async throws(HTTPProblem) -> EventSequence {
-    let (wanted, deadline) = (try await appliedSequence(), ContinuousClock.now + Self.patience)
+    try await wait(for: appliedSequence())
+  }
+
+  /// Returns the annotations of an operation, or nil if the index cannot respond soon. The store
+  /// only has to include `lastAnnotation`, which it usually does without a new commit.
+  func annotations(of operation: EventSequence, through lastAnnotation: EventSequence) async
+    -> StoredAnnotations?
+  {
+    let now: Progress = progress.withLock { $0 }
+    let isFarBehind: Bool = now.reached.rawValue + Self.shortLagCountMax < lastAnnotation.rawValue
+    guard now.failure == nil, !isFarBehind, (try? await wait(for: lastAnnotation)) != nil else {
+      return nil
+    }
+    do {
+      return try await lookups.runIfActive { [self] in
+        guard !isStopping, case let store = try StoreSnapshot(path),
+          store.state.sequence >= lastAnnotation
+        else { return nil }
+        return try store.annotations(of: operation)
+      }
+    } catch {
+      noteFailedRead(error)
+      return nil
+    }
+  }
+
+  private func noteFailedRead(_ error: any Error) {
+    if StoreDamage.isShown(by: error) { progress.withLock { $0.isDamaged = true } }
+    wakings.continuation.yield()
+  }
+
+  private func wait(for wanted: EventSequence) async throws(HTTPProblem) -> EventSequence {
+    let deadline: ContinuousClock.Instant = .now + Self.patience
     while true {
       let now = progress.withLock { progress in
         // Later reads must not put off the commit that an earlier one waits for.
@@ -291,8 +324,7 @@ extension BookIndex {
     } catch {
       // SQLite may report an interrupted statement as damage.
       guard !Task.isCancelled, !isStopping else { throw HTTPProblem(ReadProblem.stopping) }
-      if StoreDamage.isShown(by: error) { progress.withLock { $0.isDamaged = true } }
-      wakings.continuation.yield()
+      noteFailedRead(error)
       throw building(node.publishedEnd().sequence)
     }
   }

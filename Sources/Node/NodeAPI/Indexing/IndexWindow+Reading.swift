@@ -36,11 +36,11 @@ extension IndexWindow {
       )
     }
     window.decide(paid: paid, steps: results?.steps ?? [], results?.outcomes ?? [])
-    let rejected: [EventSequence] = terms.isOn ? window.rejectedReferences : []
-    for start in stride(from: 0, to: rejected.count, by: 512) {
-      let part: [EventSequence] = Array(rejected[start...].prefix(512))
+    let indirect: [EventSequence] = window.indirectEvents
+    for start in stride(from: 0, to: indirect.count, by: 512) {
+      let part: [EventSequence] = Array(indirect[start...].prefix(512))
       for one in try await FeedWindow.operations(at: part, from: node, for: .longRead) {
-        window.attempts[one.sequence] = one.attempts
+        window.resolve(one)
       }
     }
     return window

@@ -51,7 +51,8 @@ final class Indexer: Sendable {
     }
   }
 
-  /// With `old`, it moves the operations from their days in that calendar.
+  /// Adds the sums and the annotations. With `old`, it only moves the operations from their days in
+  /// that calendar.
   private func addSums(of window: IndexWindow, from old: BookCalendar? = nil) async throws {
     guard window.firstOperation != nil else { return }
     let unnamed: [Entry] = try await thread.runBelowPayments { [store] in
@@ -65,6 +66,7 @@ final class Indexer: Sendable {
       }
     try await thread.runBelowPayments { [store] in
       try store.addSums(of: window, named: named, from: old)
+      if old == nil { try store.addAnnotations(of: window) }
     }
   }
 

@@ -1,6 +1,7 @@
 import LedgerRecords
 import Books
 import Bytes
+import HybridTime
 import PlainText
 import Ledger
 
@@ -54,7 +55,8 @@ extension Endpoint {
       if let day { return try await node.sums(of: key, on: day) }
       if let sequence { return try await node.sums(of: key, after: sequence) }
       if let time { return try await node.balance(of: key, at: time) }
-      return response(key, state, try await node.metadata(of: [(key, state)], isLong: false)[0])
+      return response(
+        key, state, try await node.metadata(of: [(key, state)], isLong: false)[0], node)
     }
   }
 
@@ -73,23 +75,26 @@ extension Endpoint {
         return { .response(HTTPAnswer(.unknownAccount(key, others: others))) }
       }
       if state.terms.metadataSequence == .zero {
-        return { .response(response(key, state, Metadata())) }
+        return { .response(response(key, state, Metadata(), node)) }
       }
       return {
         .continuing { () async throws(HTTPProblem) in
           try await node.budget.run(in: .request) { () async throws(HTTPProblem) in
-            response(key, state, try await node.metadata(of: [(key, state)], isLong: false)[0])
+            response(
+              key, state, try await node.metadata(of: [(key, state)], isLong: false)[0], node)
           }
         }
       }
     }
   }
 
-  private static func response(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
+  private static func response(
+    _ key: AccountKey, _ state: AccountState, _ metadata: Metadata, _ node: NodeResources
+  )
     -> HTTPAnswer
   {
     var json = JSONWriter(capacity: 512)
-    json.account(key, state, metadata)
+    json.account(key, state, metadata, now: node.wallNanoseconds)
     return HTTPAnswer(200, json.bytes)
   }
 
@@ -103,7 +108,7 @@ extension Endpoint {
         json.key("accounts")
         json.beginArray()
         for (account, metadata) in zip(page.accounts, metadata) {
-          json.account(account.key, account.state, metadata)
+          json.account(account.key, account.state, metadata, now: node.wallNanoseconds)
         }
         json.endArray()
         json.key("next_cursor")
@@ -193,8 +198,9 @@ extension JSONWriter {
     endArray()
   }
 
-  fileprivate mutating func account(_ key: AccountKey, _ state: AccountState, _ metadata: Metadata)
-  {
+  fileprivate mutating func account(
+    _ key: AccountKey, _ state: AccountState, _ metadata: Metadata, now: () -> Int64
+  ) {
     beginObject()
     members(of: key)
     members(of: state.sums, key.currency)
@@ -204,6 +210,12 @@ extension JSONWriter {
     member("version", state.terms.version)
     member("entry_count", state.sums.entryCount)
     metadata.write(to: &self)
+    member(spendingLimit: state.allowance?.limit, key.currency, as: .text) { json in
+      guard var allowance = state.allowance else { return }
+      allowance.advance(to: Day(at: now()))
+      json.member("spent", allowance.spent, key.currency)
+      json.member("resets", TimeText.text(nanoseconds: allowance.resets.start, decimals: 6))
+    }
     endObject()
   }
 }

@@ -5,33 +5,44 @@ import Bytes
 import Replica
 
 extension AccountResource {
-  /// Reads the applied operations with these names, besides those among `known`.
+  /// Reads the applied operations with these names, besides those among `known`. For an id that no
+  /// applied operation has, it takes the first operation with that id among `pending`.
   func originals(
-    _ names: [StepName], known: [ClientOperation] = [], for purpose: ReadPurpose
+    _ names: [StepName], known: [ClientOperation] = [], pending: [ClientOperation] = [],
+    for purpose: ReadPurpose
   ) async throws(ReadProblem) -> Originals {
     var originals = Originals()
     originals.add(known)
     for _ in 0..<Originals.depthMax {
-      let ids = Array(originals.missing(for: names))
+      let ids: Set<TransactionID> = originals.missing(for: names)
       guard !ids.isEmpty else { break }
-      let isLong = ids.count > NodeResources.shortLookupCountMax
-      let recalled = try await withLedger(isLong: isLong) { ledger in
-        ids.map { ledger.recallLookup($0) }
-      }
-      let found = try await readFiles(for: purpose.growing(to: ids.count)) { reader in
-        let outcomes: [KnownOutcome] = try recalled.compactMap { recall in
-          switch recall {
-          case .known(let lookup): KnownOutcome(lookup)
-          case .search(let search): KnownOutcome(try search.lookup())
-          }
-        }
-        return try outcomes.filter { $0.code == .applied }.map(\.sequence).sorted().map {
-          try reader.operation(at: $0).operation
-        }
-      }
-      originals.add(found)
+      originals.add(pending.reversed().filter { ids.contains($0.id) })
+      originals.add(
+        try await readApplied(Array(ids), for: purpose) { try $1.operation(at: $0).operation })
     }
     return originals
+  }
+
+  /// Calls `read` with the event of each applied operation among these ids, in the log's order.
+  func readApplied<Value: Sendable>(
+    _ ids: [TransactionID], for purpose: ReadPurpose,
+    _ read: @escaping @Sendable (EventSequence, inout OperationReader) throws -> Value
+  ) async throws(ReadProblem) -> [Value] {
+    let isLong = ids.count > NodeResources.shortLookupCountMax
+    let recalled = try await withLedger(isLong: isLong) { ledger in
+      ids.map { ledger.recallLookup($0) }
+    }
+    return try await readFiles(for: purpose.growing(to: ids.count)) { reader in
+      let outcomes: [KnownOutcome] = try recalled.compactMap { recall in
+        switch recall {
+        case .known(let lookup): KnownOutcome(lookup)
+        case .search(let search): KnownOutcome(try search.lookup())
+        }
+      }
+      return try outcomes.filter { $0.code == .applied }.map(\.sequence).sorted().map {
+        try read($0, &reader)
+      }
+    }
   }
 
   /// Reads what the applied ones among some operations refer to. Use one of their `parts`.

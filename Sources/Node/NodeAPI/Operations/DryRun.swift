@@ -32,7 +32,10 @@ final class DryRun: Sendable {
       plan = complete
     }
     let isLong = plan.lookupCount > NodeResources.shortLookupCountMax
-    let excerpt = try await node.withLedger(isLong: isLong) { [plan] in plan.excerpt(of: $0) }
+    let now: Int64 = node.wallNanoseconds()
+    let excerpt = try await node.withLedger(isLong: isLong) { [plan] in
+      plan.excerpt(of: $0, at: now)
+    }
     return try await node.readFiles(for: isLong ? long : .shortRequest) { [plan] _ in
       DryRun(try DryRunLedger(plan, excerpt, checkedPrefixes: checkedPrefixes))
     }

@@ -34,7 +34,8 @@ extension NodeResources {
   func prepareResults(
     of logged: [DecidedOperation], for purpose: ReadPurpose, withArchive: Bool = false
   ) async throws(HTTPProblem) -> (
-    read: @Sendable () throws -> [DecidedOperation], archive: StepArchive?
+    read: @Sendable () throws -> [DecidedOperation], archive: StepArchive?,
+    lastAnnotation: EventSequence
   ) {
     let order = logged.indices.sorted { logged[$0].sequence < logged[$1].sequence }
     let moves = try await moves(
@@ -52,10 +53,13 @@ extension NodeResources {
       for (account, places) in positions {
         histories[account] = ledger.history(of: account, at: places)
       }
-      return (histories, ledger.rejections(at: rejected), withArchive ? ledger.stepArchive : nil)
+      return (
+        histories, ledger.rejections(at: rejected), withArchive ? ledger.stepArchive : nil,
+        ledger.cluster.lastAnnotation
+      )
     }
     @Sendable func read() throws -> [DecidedOperation] {
-      var (histories, rejections, _) = results
+      var (histories, rejections, _, _) = results
       var all = logged
       for place in order.reversed() {
         let sequence = all[place].sequence
@@ -78,7 +82,7 @@ extension NodeResources {
       }
       return all
     }
-    return (read, results.2)
+    return (read, results.2, results.3)
   }
 
   /// The accounts of the steps of each operation. `applied`: the places of those that have any, in

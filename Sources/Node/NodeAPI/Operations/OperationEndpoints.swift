@@ -12,15 +12,19 @@ extension Endpoint {
   /// Endpoints that make operations, and the one that looks them up.
   static let operations = [
     Endpoint(
-      "POST", "/v1/operations", for: [.pay, .accounts, .capture],
+      "POST", "/v1/operations", for: [.pay, .accounts, .capture, .open, .annotate],
       "makes up to 8,192 operations of any type",
       parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList,
       shortcut: shortList),
     Endpoint(
+      "POST", "/v1/operations/{operation}/annotate", for: [.annotate],
+      "adds metadata to an operation", making: Annotation.self, variable: "operation"),
+    Endpoint(
       "GET", "/v1/operations/{id}", for: [.readEvents], "reports an operation with its entries",
       parameters: [ReadConsistency.parameter], isShortRead: true, lookUp),
     Endpoint(
-      "POST", "/v1/accounts", for: [.accounts], "opens an account", making: OpenAccount.self),
+      "POST", "/v1/accounts", for: [.accounts, .open], "opens an account",
+      making: OpenAccount.self),
     Endpoint(
       "PATCH", "/v1/accounts/{account}", for: [.accounts],
       "changes the limits, the state or the metadata of an account", making: ChangeAccount.self,
@@ -32,7 +36,7 @@ extension Endpoint {
       "POST", "/v1/payments/{payment}/refund", for: [.pay],
       "refunds a payment, a capture or a group", making: RefundOperation.self, variable: "payment"),
     Endpoint(
-      "POST", "/v1/groups", for: [.pay, .accounts, .capture],
+      "POST", "/v1/groups", for: [.pay, .accounts, .capture, .open],
       "makes up to 64 operations atomically", making: GroupOperation.self),
   ]
 
@@ -156,7 +160,9 @@ extension RequestParty {
     for right in operation.content.rights { try require(right) }
     if operation.members.contains(where: { $0.isForced }) { try require(.force) }
     operation.principal = principal
-    if let reference = operation.content.references.first {
+    if operation.content.annotation != nil {
+      operation.scope = try annotationScope()
+    } else if let reference = operation.content.references.first {
       operation.scope = try scope(
         mayCapture: !reference.mayBePayment, isAdjustment: operation.content is AdjustHold)
     }

@@ -3,6 +3,7 @@ import Bytes
 import Ledger
 import LedgerRecords
 import PlainText
+import SQLiteIndex
 
 extension Endpoint {
   /// Looks an operation up by its id.
@@ -34,14 +35,20 @@ extension NodeResources {
     var brief: DecidedOperation = DecidedOperation(logged.operation, known)
     brief.place = logged.place
     let isLong: Bool = logged.operation.content.stepCountMax > ShortRequest.stepCountMax
-    let (read, archive) = try await offLoop(if: isLong) { () async throws(HTTPProblem) in
+    let (read, archive, lastAnnotation) = try await offLoop(if: isLong) {
+      () async throws(HTTPProblem) in
       try await prepareResults(of: [brief], for: .shortRequest, withArchive: known.code == .applied)
     }
+    let annotations: StoredAnnotations? =
+      known.code == .applied && known.sequence < lastAnnotation
+      ? await books?.annotations(of: known.sequence, through: lastAnnotation) : StoredAnnotations()
     @Sendable func respond(_ decided: DecidedOperation, _ refunded: [(NamedEntry, Int128)])
       -> HTTPAnswer
     {
       var json: JSONWriter = JSONWriter(capacity: 1536)
-      write(decided, refunded: refunded, hiding: hidden, for: party.with(.readBalances), to: &json)
+      write(
+        decided, refunded: refunded, annotations, hiding: hidden, for: party.with(.readBalances),
+        to: &json)
       return HTTPAnswer(200, json.bytes)
     }
     guard let archive else {
@@ -57,21 +64,29 @@ extension NodeResources {
   }
 
   /// Reads what else a look-up says of operations. Returns a function that writes one of them.
-  func lookedUp(_ all: [DecidedOperation], hiding hidden: [HiddenParts], for party: RequestParty)
+  func lookedUp(
+    _ all: [DecidedOperation], annotations: [StoredAnnotations], hiding hidden: [HiddenParts],
+    for party: RequestParty
+  )
     async throws(HTTPProblem) -> @Sendable (Int, inout JSONWriter) -> Void
   {
     let refunded = try await refunded(of: zip(all, hidden).map { $0.refundableSteps(hiding: $1) })
     let reader: RequestParty? = party.with(.readBalances)
-    return { self.write(all[$0], refunded: refunded[$0], hiding: hidden[$0], for: reader, to: &$1) }
+    return {
+      self.write(
+        all[$0], refunded: refunded[$0], annotations[$0], hiding: hidden[$0], for: reader, to: &$1)
+    }
   }
 
   private func write(
-    _ decided: DecidedOperation, refunded: [(NamedEntry, Int128)], hiding hidden: HiddenParts,
+    _ decided: DecidedOperation, refunded: [(NamedEntry, Int128)],
+    _ annotations: StoredAnnotations?, hiding hidden: HiddenParts,
     for reader: RequestParty?, to json: inout JSONWriter
   ) {
     json.beginObject()
     text.members(of: decided, for: reader, hiding: hidden, into: &json)
     json.members(refunded: refunded)
+    json.members(annotations: annotations)
     json.endObject()
   }
 }

@@ -130,7 +130,7 @@ extension NodeResources {
     _ given: [ClientOperation], isDry: Bool, wantsEntries: Bool = true,
     for party: RequestParty
   ) async throws(HTTPProblem) -> OperationRun {
-    let operations = try await withZones(given)
+    let operations = try await withApprovals(withZones(given))
     guard !isDry else {
       try await confirm(.linearizable)
       let dry = try await DryRun.begin(
@@ -149,7 +149,7 @@ extension NodeResources {
     _ operation: ClientOperation, wantsEntries: Bool, for party: RequestParty,
     respond: @escaping @Sendable (OperationRun, [OperationRun.Outcome]) -> HTTPAnswer
   ) -> ShortRequest? {
-    guard operation.content.closing == nil,
+    guard operation.content.closing == nil, operation.content.annotation == nil,
       operation.content.stepCountMax <= ShortRequest.stepCountMax
     else { return nil }
     let (record, operations): (SubmittedRecords, [ClientOperation]) = (

@@ -51,7 +51,7 @@ package enum EndpointTable {
     let query = mark == bytes.endIndex ? "" : target[bytes.index(after: mark)...]
     var name = ""
     var endpoints = fixed[path] ?? []
-    if endpoints.isEmpty, let found = try find(path) { (endpoints, name) = found }
+    if endpoints.isEmpty, let found = try find(path, method) { (endpoints, name) = found }
     guard !endpoints.isEmpty else { throw .unknownPath(path) }
     let wanted = method == "HEAD" ? "GET" : method
     guard let endpoint = endpoints.first(where: { $0.method == wanted }) else {
@@ -63,13 +63,15 @@ package enum EndpointTable {
 
   /// The endpoints whose path has a variable and matches `path`, with the variable's decoded value.
   private static func find(
-    _ path: String
+    _ path: String, _ method: String
   ) throws(HTTPProblem) -> (endpoints: [Endpoint], name: String)? {
     let bytes: [UInt8] = Array(path.utf8)
     for (prefix, suffix, endpoints) in named
     where bytes.count > prefix.count + suffix.count && bytes.starts(with: prefix)
       && bytes.suffix(suffix.count).elementsEqual(suffix)
     {
+      // `GET` may read an operation whose id happens to end like this route.
+      if method != "POST", suffix.elementsEqual("/annotate".utf8) { continue }
       let escaped = bytes[prefix.count..<bytes.count - suffix.count]
       guard let name = QueryText.decoded(escaped, plusIsSpace: false) else {
         throw HTTPProblem(

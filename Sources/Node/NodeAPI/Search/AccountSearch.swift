@@ -8,14 +8,15 @@ struct AccountSearch: Sendable {
   typealias Page = (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?)
 
   static let parameters = [
-    "prefix", "containing", "currency", QueryText.pairParameter, "limit", "cursor",
+    "prefix", "containing", "currency", QueryText.pairParameter, "limit", "cursor", "state",
+    "balance_min", "balance_max",
   ]
   /// After so many candidates from the index, the page ends early.
   private static let candidateCountMax = 4096
   private static let roundCount = 128
 
   private let prefixes: [[UInt8]]
-  private let filter: AccountFilter
+  private var filter: AccountFilter
   private let pairs: [SearchTerm]
   private let limit: Int
   private var cursor: AccountKey?
@@ -23,9 +24,16 @@ struct AccountSearch: Sendable {
   init(_ request: EndpointRequest, _ node: NodeResources) async throws(HTTPProblem) {
     let query = request.query
     limit = try query.limit(default: 100, max: 1000)
-    filter = AccountFilter(
-      currency: query["currency"] == nil ? nil : try await node.currency(query),
-      containing: query["containing"] ?? [])
+    let currency: Currency? = query["currency"] == nil ? nil : try await node.currency(query)
+    filter = AccountFilter(currency: currency, containing: query["containing"] ?? [])
+    let state: String? = try query.choice("state", AccountStatus.allCases.map(\.name))
+    filter.status = AccountStatus.allCases.first { $0.name == state }
+    let least: Int128 = try query.amount("balance_min", in: currency) ?? .min
+    let most: Int128 = try query.amount("balance_max", in: currency) ?? .max
+    guard least <= most else {
+      throw .parameter("balance_min", "balance_min must not be greater than balance_max")
+    }
+    filter.balances = least...most
     prefixes = request.party.prefixes(within: query["prefix"] ?? [])
     pairs = try query.metadata(among: node.books?.terms ?? IndexedTerms(metadataKeys: nil))
     guard let text = query["cursor"] else { return }
@@ -66,9 +74,8 @@ struct AccountSearch: Sendable {
         try candidates(in: store, prefix, after: last)
       }
       let accounts = try await node.withLedger { ledger in
-        keys.filter { filter.passes($0.name, $0.currency) }.compactMap { key in
-          ledger.state(of: key).map { (key: key, state: $0) }
-        }
+        keys.compactMap { key in ledger.state(of: key).map { (key: key, state: $0) } }
+          .filter { filter.passes($0.key.name, $0.key.currency, $0.state) }
       }
       for (account, metadata) in zip(accounts, try await node.metadata(of: accounts, isLong: true))
       where pairs.allSatisfy({ pair in

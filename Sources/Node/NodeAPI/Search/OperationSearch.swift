@@ -32,6 +32,8 @@ private struct OperationSearch: Sendable {
   private static let patience = Duration.seconds(1)
   /// So it does after so many members and steps.
   private static let stepCountMax = 8192
+  /// A page also ends when its annotations have so many bytes.
+  private static let annotationByteCountMax: Int = 512 << 10
   /// Candidates that are read at once.
   private static let roundCount = 128
 
@@ -41,16 +43,35 @@ private struct OperationSearch: Sendable {
   let store: StoreSnapshot
 
   func page() async throws(HTTPProblem) -> PageText {
-    let (found, next) = try await hits()
+    let (all, after) = try await hits()
+    let annotations: [StoredAnnotations] = try await annotations(of: all.map(\.sequence))
+    let found: [DecidedOperation] = Array(all.prefix(annotations.count))
+    let next: EventSequence? = found.count < all.count ? found.last?.sequence : after
     let whole = found.isEmpty ? [] : try await node.withResults(found, for: .longRead)
     let hidden = found.map { HiddenParts(of: $0, from: party.viewer) }
-    let write = try await node.lookedUp(whole, hiding: hidden, for: party)
+    let write = try await node.lookedUp(whole, annotations: annotations, hiding: hidden, for: party)
     return {
       JSONWriter.object(capacity: 64 + 1536 * found.count) { json in
         json.member("operations", list: found.indices) { write($1, &$0) }
         json.key("next_cursor")
         json.optional(next) { $0.string(CursorText.text($1, query.mark)) }
       }
+    }
+  }
+
+  /// Reads the annotations of as many of the first events as fit on a page.
+  private func annotations(of events: [EventSequence]) async throws(HTTPProblem)
+    -> [StoredAnnotations]
+  {
+    guard !events.isEmpty else { return [] }
+    return try await node.index.read(store) {
+      var (found, byteCount): ([StoredAnnotations], Int) = ([], 0)
+      for event in events where byteCount < Self.annotationByteCountMax {
+        let one: StoredAnnotations = try store.annotations(of: event)
+        found.append(one)
+        byteCount += one.byteCount + 8 * one.pairs.count
+      }
+      return found
     }
   }
 
@@ -139,6 +160,14 @@ private struct OperationSearch: Sendable {
     -> [DecidedOperation]
   {
     let readable = candidates.filter { query.filter.includes($0.time) && party.covers($0) }
+    var filters: [OperationFilter] = readable.map { _ in query.filter }
+    if case let pairs = query.filter.pairs, !pairs.isEmpty, !readable.isEmpty {
+      filters = try await node.index.read(store) {
+        try readable.map {
+          query.filter.without(try store.annotatedPairs(of: $0.sequence, among: pairs))
+        }
+      }
+    }
     var passing: [DecidedOperation] = []
     for part in readable.parts {
       var originals = Originals()
@@ -147,13 +176,15 @@ private struct OperationSearch: Sendable {
       } catch {
         throw HTTPProblem(error)
       }
-      passing += part.filter { matches($0, originals) }
+      passing += part.indices.filter { matches(part[$0], filters[$0], originals) }.map { part[$0] }
     }
     return passing
   }
 
-  private func matches(_ candidate: DecidedOperation, _ originals: Originals) -> Bool {
-    guard party.isLimited else { return query.filter.matches(candidate, originals) }
+  private func matches(
+    _ candidate: DecidedOperation, _ filter: OperationFilter, _ originals: Originals
+  ) -> Bool {
+    guard party.isLimited else { return filter.matches(candidate, originals) }
     let viewer: RequestParty = party.viewer
     var (seen, sight) = (candidate, OperationSight())
     seen.entries.removeAll { !viewer.covers($0) }
@@ -162,6 +193,6 @@ private struct OperationSearch: Sendable {
     sight.originals = { accounts, all in
       accounts.contains { viewer.covers($0.name) } && all.contains { party.covers($0.name) }
     }
-    return query.filter.matches(seen, originals, seenWith: sight)
+    return filter.matches(seen, originals, seenWith: sight)
   }
 }

@@ -8,7 +8,7 @@ package struct SearchQuery: Sendable {
   static let parameters = [
     "reference", QueryText.pairParameter, "original", "account", "currency", "type", "status",
     "force", "includes", "value_date_from", "value_date_through", "from", "to", "order", "limit",
-    "cursor",
+    "cursor", "prefix", "amount",
   ]
 
   private(set) var filter = OperationFilter()
@@ -33,6 +33,13 @@ package struct SearchQuery: Sendable {
     if let account { try request.party.require(account, field: "account") }
     filter.require(.account, account)
     filter.require(.currency, currency?.code.utf8)
+    if let prefix = query["prefix"], !filter.require(prefix: prefix) {
+      throw .parameter("prefix", "prefix must end in /, as in wallets/")
+    }
+    if let units = try query.amount("amount", in: currency), let currency {
+      guard units >= 0 else { throw .parameter("amount", "amount must not be negative") }
+      filter.clauses.append([SearchTerm(amount: units, currency)])
+    }
     filter.require(.status, try query.choice("status", ["applied", "rejected"])?.utf8)
     filter.require(.force, try query.choice("force", ["true"])?.utf8)
     if let types = query["type"], !filter.require(types: String(decoding: types, as: UTF8.self)) {
@@ -58,7 +65,9 @@ package struct SearchQuery: Sendable {
   /// Parses a query of a client with all rights, for the fuzzer.
   package init(text: Substring) throws(HTTPProblem) {
     let request = EndpointRequest(query: try QueryText(text, known: Self.parameters))
-    try self.init(request, currency: nil, terms: IndexedTerms(metadataKeys: []))
+    try self.init(
+      request, currency: request.query["currency"].map { _ in .usd },
+      terms: IndexedTerms(metadataKeys: []))
   }
 
   /// 32 bits of a digest of the filters and the order.
@@ -79,6 +88,19 @@ package struct SearchQuery: Sendable {
 }
 
 extension QueryText {
+  /// Reads a parameter that is an amount in the request's currency, and returns its minor units.
+  func amount(_ name: String, in currency: Currency?) throws(HTTPProblem) -> Int128? {
+    guard let text = self[name] else { return nil }
+    guard let currency else { throw .parameter(name, "\(name) also needs the parameter currency") }
+    do {
+      return try Amount.signedMinorUnits(of: Amount.withoutLeadingZeros(text), in: currency)
+    } catch {
+      throw .parameter(
+        name,
+        "\(name) must be an amount in \(currency.code), with at most \(currency.exponent) decimals")
+    }
+  }
+
   /// The parameters `metadata.KEY`, by their keys. Throws for one that the index does not have.
   func metadata(among terms: IndexedTerms) throws(HTTPProblem) -> [SearchTerm] {
     var found: [SearchTerm] = []

@@ -1,0 +1,31 @@
+/// The most that an account may spend in each period.
+public struct LedgerSpendingLimit: Hashable, Sendable {
+  /// A calendar period in UTC.
+  public enum Period: String, Sendable {
+    /// Weeks begin on Monday.
+    case day, week, month
+  }
+
+  /// The amount that may be spent in each period.
+  public let amount: ExactAmount
+  /// The length of the period.
+  public let per: Period
+  /// What counts against the limit in the current period. Only an account's limit has it.
+  public fileprivate(set) var spent: ExactAmount?
+  /// When the next period begins, as in RFC 3339. Only an account's limit has it.
+  public fileprivate(set) var resets: String?
+
+  /// Creates a limit for ``LedgerOperation/with(spendingLimit:)``.
+  public init(_ amount: ExactAmount, per period: Period) { (self.amount, per) = (amount, period) }
+}
+
+extension JSONDocument {
+  var spendingLimit: LedgerSpendingLimit? {
+    guard let amount = self["amount"]?.amount,
+      let period = self["per"]?.text.flatMap(LedgerSpendingLimit.Period.init)
+    else { return nil }
+    var limit: LedgerSpendingLimit = LedgerSpendingLimit(amount, per: period)
+    (limit.spent, limit.resets) = (self["spent"]?.amount, self["resets"]?.text)
+    return limit
+  }
+}

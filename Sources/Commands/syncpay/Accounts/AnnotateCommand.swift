@@ -1,0 +1,31 @@
+import ArgumentParser
+import PlainText
+import SyncpayClient
+
+/// The command `syncpay annotate`.
+struct AnnotateCommand: OperatorCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "annotate", abstract: "Add metadata to an applied operation.",
+    discussion: OperationOptions.discussion)
+
+  @Argument(help: ArgumentHelp("The id of the operation to annotate.", valueName: "operation"))
+  var target: String
+
+  @Option(
+    help: ArgumentHelp(
+      "A pair to add. Repeatable. It can be replaced, but never erased from the log.",
+      valueName: "key=value"))
+  var metadata: [String]
+
+  @OptionGroup var operation: OperationOptions
+
+  func validate() throws {
+    guard !target.isEmpty else { throw ValidationError("specify a transaction id.") }
+  }
+
+  func perform() async throws {
+    try await operation.make(
+      "POST", "/v1/operations/\(target.queryEncoded)/annotate",
+      [("metadata", try JSONDocument(metadata: metadata))])
+  }
+}
