@@ -83,6 +83,20 @@ def slowed(process, pause=0.02):
         thread.join()
 
 
+@contextlib.contextmanager
+def sandbox(*flags, **variables):
+    """The process of `syncpay sandbox`, with its `url` and a client `http`."""
+    command, env = [f"{BIN}/syncpay", "sandbox", "--port=0", *flags], ENVIRONMENT | variables
+    with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            process.url = process.stdout.readline().strip()
+            options = {"trust_env": False, "timeout": 120, "verify": False}
+            with PatientClient(base_url=process.url, **options) as process.http:
+                yield process
+        finally:
+            process.terminate()
+
+
 def free_address():
     return f"127.0.0.1:{reserve_port()}"
 

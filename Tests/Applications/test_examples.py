@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from conftest import BIN, ENVIRONMENT, OFFLINE, ROOT, run, swift_program
+from conftest import BIN, ENVIRONMENT, OFFLINE, ROOT, run, sandbox, swift_program
 
 MANUAL = ROOT / "Sources/Manual"
 PAGE = (MANUAL / "Guides/Clients.md").read_text()
@@ -66,6 +66,8 @@ LANGUAGES = "python", "ts", "go", "swift"
 def test_a_client_installs_and_runs_its_example(language, start, client_packages, tmp_path):
     user = User(tmp_path, client_packages)
     assert user.runs(language, start(1).urls[0]) == OUTPUT
+    if language != "swift":
+        run_tests_of_the_manual(user, language)
     if language != "python":
         return
     assert list(tmp_path.glob("venv/lib/*/site-packages/syncpay/py.typed"))
@@ -73,10 +75,23 @@ def test_a_client_installs_and_runs_its_example(language, start, client_packages
         example("python", start(1).urls[0], (ROOT / "README.md").read_text())
     )
     assert user.sh("python readme.py") == "65.00\n"
-    [test] = re.findall(r"```python\n(import pytest.*?)```", PAGE, re.DOTALL)
-    (tmp_path / "test_shop.py").write_text(test + test.replace("def test_", "def test_again_"))
-    user.variables |= {"PATH": f"{user.variables['PATH']}:{BIN}", "SYNCPAY_NODE_ID": "7"}
-    assert "2 passed" in user.sh("pip install pytest && pytest --strict-markers")
+
+
+def run_tests_of_the_manual(user, language):
+    fence, name, command, success = {
+        "python": ("python", "test_shop.py", "pytest --strict-markers test_shop.py", "2 passed"),
+        "ts": ("js", "shop.test.mjs", "node --test shop.test.mjs", "pass 2"),
+        "go": ("go", "shop_test.go", "go test -count=1 -v .", "PASS: TestJanuary"),
+    }[language]
+    page = (MANUAL / "Guides/Testing.md").read_text()
+    (user.directory / name).write_text(example(fence, "", page))
+    user.sh("pip install pytest" if language == "python" else ":")
+    assert success in user.sh(f"SYNCPAY_NODE_ID=7 PATH=$PATH:{BIN} {command}")
+    if not shutil.which("syncpay", path=user.variables["PATH"]):
+        assert "tools/install.sh" in user.sh(f"! {command}")
+    with sandbox("--no-strict", "--time=2040-01-01") as running:
+        twice = f"export SYNCPAY_SANDBOX_URL={running.url}/; {command} & {command}; wait $!"
+        assert user.sh(twice).count(success) == 2
 
 
 @pytest.mark.slow

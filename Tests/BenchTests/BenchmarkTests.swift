@@ -75,6 +75,12 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `a sandbox's start, advance and reset are timed`() async throws {
+    let rows = try await printed(try await toy("sandbox", daemon: nil)).results
+    #expect(try rows.map { try $0.number("median_ms") > 0 } == [true, true, true])
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `searches are timed, and payments with and without the index`() async throws {
     let section = try await toy("search")
     let row = try #require(try await printed(section).results.first)

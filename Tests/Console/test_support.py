@@ -6,7 +6,7 @@ import re
 import shutil
 
 from acts import card, click, confirm, get, pay, post, visit
-from Applications.conftest import eventually, group, operate, payment
+from Applications.conftest import eventually, group, operate, payment, sandbox
 from playwright.sync_api import expect
 
 ADA = {"sender": "customers/ada/wallet", "receiver": "shop", "currency": "EUR"}
@@ -175,3 +175,11 @@ def test_an_operation_is_shown_while_the_index_does_not_go_on(start, page):
     cluster.restart()
     visit(page, cluster.urls[0], "operation", id="sale")
     expect(card(page, "Related")).to_contain_text(re.compile("Teapot.*More may belong to it"))
+
+
+def test_a_sandbox_says_so_and_offers_the_statement_of_its_own_month(page):
+    with sandbox("--no-strict", "--time=2040-03-15") as box:
+        operate(box.http, [payment("bank", "ann")])
+        page.goto(f"{box.url}/console#/account?name=ann&currency=USD")
+        expect(page.locator("header")).to_contain_text("This is a sandbox.")
+        expect(card(page, "Statement").locator("[name=from]")).to_have_value("2040-03-01")

@@ -35,6 +35,7 @@ SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Dates": readers.dates,
     "Search": readers.search,
     "The feed": readers.feed,
+    "The sandbox": readers.sandbox,
     "Audits": readers.audits,
 }
 ANCHORS = {heading.lower().replace(" ", "-"): heading for heading in SECTIONS}

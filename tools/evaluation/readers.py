@@ -1,4 +1,4 @@
-"""The sections on accounts, dates, search, the feed and audits."""
+"""The sections on accounts, dates, search, the feed, the sandbox and audits."""
 
 from .lab import Lab, Row
 from .page import BY_BATCH_SIZE, Table
@@ -65,6 +65,11 @@ def search(lab: Lab) -> list[Table]:
 
 def feed(lab: Lab) -> list[Table]:
     return [columns(lab.whole("feed", "--rounds", 1), figure="figure", median="value")]
+
+
+def sandbox(lab: Lab) -> list[Table]:
+    rows = lab.whole("sandbox")
+    return [columns(rows, step="step", median_ms="median", min_ms="fastest", max_ms="slowest")]
 
 
 def audits(lab: Lab) -> list[Table]:

@@ -8,7 +8,7 @@ extension TrialBalance {
     switch format {
     case .table: return Array(page.text.utf8)
     case .html: return Array(page.html.utf8)
-    case .json: return json.bytes + [0x0a]
+    case .json: return (isSandbox ? json + ["sandbox": true] : json).bytes + [0x0a]
     case .csv: return csv(guardsFormulas: guardsFormulas)
     }
   }
@@ -86,7 +86,7 @@ extension TrialBalance {
       "It covers \(filterText)" + (ledger.map { " of the ledger \($0)" } ?? "")
       + (zone.map { ", by the days of \($0)." } ?? ".")
     return StatementPage(
-      title: "Trial balance\(start) through \(period.upperBound)",
+      title: "Trial balance\(start) through \(period.upperBound)" + (isSandbox ? " (sandbox)" : ""),
       sections: [.init(heading: scope), .init(heading: state)] + tables + [.init(heading: note)])
   }
 }

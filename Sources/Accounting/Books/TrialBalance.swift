@@ -66,6 +66,8 @@ package struct TrialBalance: Sendable {
   package var prefixes: [String] = [""]
   package var depth: Int?
   package var currency: String?
+  /// Whether the report says that its ledger is a sandbox.
+  package var isSandbox: Bool = false
 
   package init(of period: ClosedRange<Day>) { self.period = period }
 

@@ -74,7 +74,7 @@ package struct ReportSection: Sendable {
   var role = Role.plain
   var heading: String?
   /// Sentences before the table.
-  var sentences: [String] = []
+  package var sentences: [String] = []
   var table: ReportTable?
   /// Sentences after the table.
   var closing: [String] = []

@@ -54,6 +54,8 @@ package struct NodeArguments: ParsableArguments {
         """))
   var forceNewCluster = false
 
+  @OptionGroup(visibility: .private) var sandbox: SandboxArguments
+
   /// Creates arguments with the defaults.
   package init() {}
 
@@ -78,12 +80,7 @@ package struct NodeArguments: ParsableArguments {
       complaints.write(warning, isWarning: true)
     }
     var loaded: NodeSettings
-    do {
-      loaded = try await SettingsLoader(file: config, environment: environment, flags: overrides)
-        .load()
-    } catch {
-      throw failure("\(error)")
-    }
+    do { loaded = try await load(environment) } catch { throw failure("\(error)") }
     loaded.isLogVouchedFor = vouchForLog
     loaded.isForced = forceNewCluster
     loaded.distortion = distortion
@@ -94,7 +91,7 @@ package struct NodeArguments: ParsableArguments {
     raiseDescriptorLimit()
     if let problem = descriptorProblem { throw failure(problem) }
     HostMemory.keepFreed()
-    if BuildMode.current == .release { CodePages.requestHugePages() }
+    if BuildMode.current == .release, loaded.sandbox == nil { CodePages.requestHugePages() }
     // Closing the terminal does not end the node.
     signal(SIGHUP, SIG_IGN)
     // No other user may open the administration socket, or anything else that the node creates.
@@ -117,6 +114,7 @@ package struct NodeArguments: ParsableArguments {
         gracefulShutdownSignals: [.sigterm, .sigint], logger: logger))
     do {
       try await group.run()
+      loaded.sandbox?.supervisor.end()
     } catch let problem as StartProblem {
       complaints.write("\(problem)", node: loaded.name)
       throw ExitCode(problem.status)
@@ -126,6 +124,11 @@ package struct NodeArguments: ParsableArguments {
     } catch {
       throw failure("\(error)")
     }
+  }
+
+  private func load(_ environment: [String: String]) async throws(SettingsProblem) -> NodeSettings {
+    if let settings = try await sandbox.settings(flags: overrides) { return settings }
+    return try await SettingsLoader(file: config, environment: environment, flags: overrides).load()
   }
 
   private static var build: Logger.Metadata {

@@ -49,3 +49,11 @@ func complain(of error: BucketError, isVerdict: Bool) -> ExitCode {
   case .newerVersion: ExitCode(.newerVersion)
   }
 }
+
+private let wasSandboxNoted: Atomic<Bool> = Atomic(false)
+
+/// Says once on standard error that the ledger is a sandbox, because CSV has no place for that.
+func noteSandbox() {
+  guard !wasSandboxNoted.exchange(true, ordering: .relaxed) else { return }
+  Terminal.complain("note: " + Provenance.sandboxNote)
+}

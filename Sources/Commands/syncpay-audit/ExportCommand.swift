@@ -220,6 +220,7 @@ struct ExportCommand: ParsableCommand {
     let time = TimeText.text(nanoseconds: reached.time)
     let remark =
       "\n; This has the log up to event \(end.checkpoint.lastSequence.rawValue), of \(time).\n"
+      + (log.isSandbox ? "; \(Provenance.sandboxNote)\n" : "")
     guard to != .hledger || HostOutput.write(remark.utf8, to: descriptor) == 0,
       fsync(descriptor) == 0
     else { throw systemProblem }

@@ -107,6 +107,7 @@ struct FindCommand: ParsableCommand {
     try syncpay_audit.run { () throws(AuditError) in
       try report.write(format.report, to: text.writer())
     }
+    if report.provenance.isSandbox { noteSandbox() }
     if report.isIncomplete { throw ExitCode(AuditStatus.unreadable) }
   }
 }

@@ -40,6 +40,7 @@ struct MeasurementsCommand: ParsableCommand {
       let source = try LogSource(directory, in: hostFiles)
       // If the directory contains no journal/, it is taken as the journal itself.
       let log = try AgreedLog([source.journal ?? source.log], in: hostFiles)
+      if log.isSandbox { noteSandbox() }
       try log.writeMeasurements(
         format.report, to: text.writer(), showsProvenance: provenance || format == .table)
     }

@@ -72,6 +72,7 @@ struct LogArguments: ParsableArguments {
         meter: Terminal.meter("surveyed"))
     }
     Terminal.endProgress()
+    if log.isSandbox { noteSandbox() }
     if showsProgress || Terminal.isOutputAFile { log.meter = Terminal.meter() }
     return log
   }
@@ -91,6 +92,11 @@ struct TextOptions: ParsableArguments {
 
   /// Writes a report to standard output.
   func write(_ report: some Report, as format: ReportFormat) throws {
+    if format == .csv,
+      report.sections.contains(where: { $0.sentences.contains(Provenance.sandboxNote) })
+    {
+      noteSandbox()
+    }
     try run { () throws(AuditError) in try report.write(format, to: writer()) }
   }
 }

@@ -36,9 +36,10 @@ struct TrialBalanceCommand: ParsableCommand {
     if log.tailCount > 0 {
       Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
     }
-    guard let balance else {
+    guard var balance else {
       throw ValidationError("\(options.currency ?? "") is no currency of ISO 4217 or of this log.")
     }
+    balance.isSandbox = log.isSandbox
     options.show(balance, as: format)
   }
 }

@@ -24,7 +24,9 @@ struct Syncpay: AsyncParsableCommand {
       """,
     version: CommandLineTool.version(of: "syncpay"),
     groupedSubcommands: [
-      CommandGroup(name: "Getting started", subcommands: [DemoCommand.self, ClusterCommand.self]),
+      CommandGroup(
+        name: "Getting started",
+        subcommands: [DemoCommand.self, SandboxCommand.self, ClusterCommand.self]),
       CommandGroup(
         name: "Application",
         subcommands: [

@@ -15,6 +15,10 @@ enum BodyFuzzing {
     checkPayment(bytes)
     OperationFuzzing.run(bytes)
     for action in OperatorAction.allCases { checkOperator(action, bytes) }
+    let now: Int64 = ClockMove.times.upperBound - 1_000_000_000_000
+    if let target = try? ClockMove(parsing: bytes.span.bytes).target(from: now) {
+      precondition(target >= now && ClockMove.times.contains(target), "a clock only moves forward")
+    }
     checkFields(String(decoding: bytes, as: UTF8.self))
     checkSearch(String(decoding: bytes, as: UTF8.self))
   }

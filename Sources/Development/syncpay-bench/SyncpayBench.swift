@@ -41,7 +41,7 @@ struct SyncpayBench: AsyncParsableCommand {
       CheckoutsCommand.self,
       HTTPCommand.self, BatchesCommand.self, OperationsCommand.self, HistoryCommand.self,
       StatementsCommand.self, DatesCommand.self, ReconcileCommand.self, SearchCommand.self,
-      FeedCommand.self,
+      FeedCommand.self, SandboxCommand.self,
       ReadsCommand.self, FailoverCommand.self, RedundancyCommand.self, RestartCommand.self,
       BackupCommand.self,
       BudgetCommand.self, ReplayCommand.self,

@@ -109,6 +109,16 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
     if replica.raft.leader != nil, reports.allowsBeacon(tick: tickCount) { step(.beacon) }
   }
 
+  /// Adopts the time of a sandbox's host clock at once, after that was moved.
+  package mutating func adoptSandboxTime() {
+    precondition(replica.configuration.cluster.isSandbox, "a production clock never moves")
+    clock.restart(at: environment.hostTime())
+    watch(replica.members)
+  }
+
+  /// Writes a beacon, which brings the log's time up to the clock's.
+  package mutating func writeBeacon() { step(.beacon) }
+
   /// Handles an operator's request. `token` identifies it in the answer.
   package mutating func administer(_ request: OperatorRequest, token: UInt64) {
     step(.administer(request, token: token))

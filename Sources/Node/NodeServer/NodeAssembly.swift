@@ -36,7 +36,8 @@ struct NodeAssembly: Sendable {
     async throws -> NodeAssembly
   {
     let lock = try DataDirectoryLock(settings.dataDirectory, logger: logger)
-    let clock = HostClock(settings.distortion)
+    let clock = HostClock(
+      settings.distortion, sandbox: settings.sandbox.map { SandboxClock(startingAt: $0.time) })
     let corrected = CorrectedClock(clock, settings)
     let counters = NodeCounters(directory: settings.dataDirectory) { corrected.seconds }
     let pools = NodePools()
@@ -170,14 +171,17 @@ extension NodeAssembly {
       backups: StoredTime("last-backup", in: settings.dataDirectory),
       electionMilliseconds: settings[.electionMax],
       answerMilliseconds: settings[.answerMilliseconds])
-    if settings.adminSocket == nil, !HostPort(host: settings.httpHost, port: 0).isLoopback {
+    if settings.adminSocket == nil, settings.sandbox == nil,
+      !HostPort(host: settings.httpHost, port: 0).isLoopback
+    {
       logger.warning("other hosts can change the cluster over HTTP: set admin.socket")
     }
     let books = BookIndex(
       in: settings.dataDirectory, of: gateway,
       searchedKeys: settings.hasSearch ? settings.searchedKeys : nil, logger: logger)
     let node = NodeResources(
-      gateway, payments: gateway, identity: identity, books: books, counters: environment.counters,
+      gateway, payments: gateway, identity: identity, books: books,
+      sandbox: try await SandboxNode(settings.sandbox, gateway), counters: environment.counters,
       wallNanoseconds: { [clock = environment.corrected] in clock.nanoseconds })
     do {
       try await withThrowingTaskGroup { group in

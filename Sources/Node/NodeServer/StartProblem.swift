@@ -41,6 +41,8 @@ package enum StartProblem: Error, CustomStringConvertible {
   case http(reason: String)
   /// An address cannot be bound.
   case bind(address: String, reason: String)
+  /// A sandbox did not begin to accept payments in time.
+  case sandboxNotReady(reasons: [String])
 
   /// The problem of the log in `directory` that could not be opened.
   init(opening error: LogError, in directory: String) {
@@ -109,6 +111,8 @@ package enum StartProblem: Error, CustomStringConvertible {
         + " be made again: without a copy, add the node under a new number"
     case .certificate(let problem): "TLS cannot be used: \(problem)"
     case .tokenKeys(let problem): "http.jwt_keys cannot be used: \(problem)"
+    case .sandboxNotReady(let reasons):
+      (["the sandbox did not become ready."] + reasons).joined(separator: " ")
     case .http(let reason): "the HTTP listener failed: \(reason)"
     case .bind(let address, let reason): "cannot listen on \(address): \(reason)"
     }

@@ -18,4 +18,7 @@ def find_program(name: str) -> str:
                 return path
     if found := shutil.which(name):
         return os.path.abspath(found)
-    raise FileNotFoundError(f"{name} was not found: install the wheel syncpay-programs")
+    raise FileNotFoundError(
+        f"{name} was not found: install the wheel syncpay-programs, or run tools/install.sh of"
+        " syncpay. Tests can instead use a sandbox in a container: set SYNCPAY_SANDBOX_URL."
+    )

@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from .client import Client
-from .testing import fresh_ledger
+from .testing import Clock, fresh_ledger
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "syncpay(strict, settings): how the test's ledger is set up")
+    config.addinivalue_line("markers", "syncpay(strict, settings, time, url): the test's ledger")
 
 
 @pytest.fixture
@@ -32,3 +32,9 @@ def syncpay_client(syncpay_url: str) -> Iterator[Client]:
     """A client of that ledger."""
     with Client(syncpay_url) as client:
         yield client
+
+
+@pytest.fixture
+def syncpay_clock(syncpay_url: str) -> Clock:
+    """The clock of that ledger, which the test can move forward."""
+    return Clock(syncpay_url)

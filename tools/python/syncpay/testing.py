@@ -1,86 +1,150 @@
-"""A ledger of its own for a test."""
+"""A sandbox for a test: an empty ledger, with a clock that the test can move."""
 
 import contextlib
+import errno
 import os
 import socket
 import subprocess
 import tempfile
-import time
 from collections.abc import Iterator, Mapping
-from pathlib import Path
+from datetime import date, datetime, timedelta
+from time import monotonic, sleep
+from typing import Any
 
 import httpx
 
+from .plain_node import START_SECONDS, plain_node, setting_flags
 from .programs import find_program
 
-START_SECONDS = 60
-GUARD = 'exec >/dev/null 2>&1; read -r _; kill -9 "$1"; command -p rm -rf "$2"'
+TURN_SECONDS = 600
+# With settings that begin like this, a test gets an ordinary node, whose clock cannot be moved.
+PLAIN_NODE_SETTINGS = (
+    "node.id", "node.data_directory", "archive.", "cluster.members", "cluster.join",
+    "cluster.may_found", "peer.", "time.",
+)  # fmt: skip
+
+# The sandboxes that this process has started, each with its administration socket if it has one.
+_started: dict[str, str | None] = {}
+
+
+class Clock:
+    """The clock of the sandbox at `url`. `key` is an API key with the role `policy`."""
+
+    def __init__(self, url: str, *, key: str | None = None) -> None:
+        self._url, self._key = url, key
+
+    def advance(self, duration: timedelta | float) -> datetime:
+        """Moves the time forward by a timedelta or by seconds, and returns the new time.
+
+        All holds that are due have expired when it returns.
+        """
+        seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+        return self._move({"advance_seconds": seconds})
+
+    def advance_to(self, time: datetime | date | str) -> datetime:
+        """Moves the time forward to `time`. Without a time zone, it is in UTC."""
+        return self._move({"time": _text(time)})
+
+    def _move(self, body: Mapping[str, object]) -> datetime:
+        return datetime.fromisoformat(_post(self._url, "clock", body, self._key)["time"])
 
 
 @contextlib.contextmanager
 def fresh_ledger(
-    *, strict: bool = False, settings: Mapping[str, object] | None = None
+    *,
+    strict: bool = False,
+    settings: Mapping[str, object] | None = None,
+    time: datetime | date | str | None = None,
+    url: str | None = None,
 ) -> Iterator[str]:
-    """Runs one node with an empty ledger on loopback, gives its URL, and removes it afterwards.
+    """Runs a sandbox with an empty ledger on loopback, yields its URL, and removes it afterwards.
 
     With `strict`, only accounts that were opened exist, and none is overdrawn without a floor.
-    `settings` are those of syncpayd, such as `{"payment.amount_max": 500}`.
+    `settings` are those of syncpayd, such as `{"payment.amount_max": 500}`, and `time` is the
+    initial time. If `url` or SYNCPAY_SANDBOX_URL names a running sandbox, it is reset and used.
     """
-    # The variables of an application's real cluster must not reach this one.
-    variables = {k: v for k, v in os.environ.items() if not k.startswith("SYNCPAY_")}
-    with tempfile.TemporaryDirectory(prefix="syncpay-") as home, contextlib.ExitStack() as stack:
-        url = _start(Path(home), settings or {}, variables, stack)
-        if strict:
-            admin = (settings or {}).get("admin.socket")
-            node = f"unix:{admin}" if admin else url
-            command = [find_program("syncpay"), "policy", "strict", f"--node={node}"]
-            subprocess.run(command, env=variables, cwd=home, check=True, stdout=subprocess.DEVNULL)
-        yield url
+    settings = dict(settings or {})
+    if url := (url or os.environ.get("SYNCPAY_SANDBOX_URL", "")).rstrip("/"):
+        if settings:
+            raise ValueError("a running sandbox keeps its settings: pass them to syncpay sandbox")
+        with _turn(url):
+            _post(url, "reset", {"strict": bool(strict), **({"time": _text(time)} if time else {})})
+            yield url
+    elif not time and _needs_plain_node(settings):
+        with plain_node(strict, settings) as url:
+            yield url
+    else:
+        flags = ["--strict" if strict else "--no-strict"]
+        with _sandbox(flags + ([f"--time={_text(time)}"] if time else []), settings) as url:
+            yield url
 
 
-def _start(
-    home: Path,
-    settings: Mapping[str, object],
-    variables: dict[str, str],
-    stack: contextlib.ExitStack,
-) -> str:
-    log = home / "log"
-    # Another process may take a port between its choice and its use.
-    for attempt in range(5):
-        with socket.create_server(("127.0.0.1", 0)) as one, socket.socket() as other:
-            other.bind(("127.0.0.1", 0))
-            port, peer = one.getsockname()[1], other.getsockname()[1]
-        own = {
-            "node.id": 1, "node.data_directory": home / f"data{attempt}", "http.port": port,
-            "cluster.members": f"1=127.0.0.1:{peer}", "cluster.name": home.name, **settings,
-        }  # fmt: skip
-        texts = {k: str(v).lower() if isinstance(v, bool) else v for k, v in own.items()}
-        command = [find_program("syncpayd"), *(f"--set={k}={v}" for k, v in texts.items())]
-        with log.open("w") as output:
-            node = subprocess.Popen(command, env=variables, cwd=home, stdout=output, stderr=output)
-        stack.enter_context(node)
-        stack.callback(node.kill)
-        # Its input ends if this process is killed.
-        words = ["/bin/sh", "-c", GUARD, "-", str(node.pid), str(home)]
-        guard = subprocess.Popen(words, stdin=subprocess.PIPE, start_new_session=True)
-        stack.enter_context(guard)
-        stack.callback(guard.kill)
-        url = f"{'https' if own.get('http.certificate') else 'http'}://127.0.0.1:{own['http.port']}"
-        if _becomes_ready(node, url, str(own["cluster.name"])):
-            return url
-        if "in use" not in log.read_text():
-            break
-    raise RuntimeError("the node has not started:\n" + log.read_text()[-2000:])
+def _needs_plain_node(settings: Mapping[str, object]) -> bool:
+    # A relative socket belongs in the node's temporary directory, and not in the test's.
+    is_relative = not os.path.isabs(str(settings.get("admin.socket") or "/"))
+    return is_relative or any(name.startswith(PLAIN_NODE_SETTINGS) for name in settings)
 
 
-def _becomes_ready(node: "subprocess.Popen[bytes]", url: str, name: str) -> bool:
-    deadline = time.monotonic() + START_SECONDS
-    # This process has started the node, so its certificate needs no check.
-    with httpx.Client(base_url=url, trust_env=False, verify=False) as http:
-        while node.poll() is None and time.monotonic() < deadline:
-            with contextlib.suppress(httpx.TransportError):
-                # Neither route needs a key. The name shows that no other node has taken the port.
-                if http.get("/readyz").is_success and name in http.get("/metrics").text:
-                    return True
-            time.sleep(0.01)
-    return False
+@contextlib.contextmanager
+def _sandbox(flags: list[str], settings: dict[str, object]) -> Iterator[str]:
+    command = [
+        find_program("syncpay"), "sandbox", *flags, f"--port={settings.pop('http.port', 0)}",
+        f"--bind={settings.pop('http.host', '') or '127.0.0.1'}", *setting_flags(settings),
+    ]  # fmt: skip
+    with (
+        tempfile.TemporaryFile() as log,
+        subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True) as process,
+    ):
+        url = ""
+        try:
+            if not (url := process.stdout.readline().strip() if process.stdout else ""):
+                log.seek(0)
+                reason = log.read()[-2000:].decode(errors="replace")
+                raise RuntimeError(f"the node has not started:\n{reason}")
+            _started[url] = str(settings.get("admin.socket", "")) or None
+            yield url
+        finally:
+            _started.pop(url, None)
+            process.terminate()
+
+
+@contextlib.contextmanager
+def _turn(url: str) -> Iterator[None]:
+    """Waits until no other test on this machine uses the sandbox.
+
+    The lock is the UDP port with the sandbox's port number, as in the Go and TypeScript clients.
+    The kernel releases it if the process is killed.
+    """
+    port, deadline = max(httpx.URL(url).port or 0, 1024), monotonic() + TURN_SECONDS
+    with socket.socket(type=socket.SOCK_DGRAM) as lock:
+        while True:
+            try:
+                lock.bind(("127.0.0.1", port))
+                break
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE or monotonic() > deadline:
+                    raise RuntimeError(f"cannot lock {url} with UDP port {port}") from error
+                sleep(0.01)
+        yield
+
+
+def _text(time: datetime | date | str) -> str:
+    return time if isinstance(time, str) else time.isoformat()
+
+
+def _post(url: str, route: str, body: Mapping[str, object], key: str | None = None) -> Any:
+    admin = None if key else _started.get(url)
+    # If this process has started the sandbox, its certificate needs no check.
+    transport = httpx.HTTPTransport(uds=admin, verify=url not in _started)
+    headers = {"Authorization": f"Bearer {key}"} if key else {}
+    with httpx.Client(transport=transport, trust_env=False, timeout=START_SECONDS) as http:
+        base = "http://localhost" if admin else url.rstrip("/")
+        try:
+            response = http.post(f"{base}/v1/sandbox/{route}", json=body, headers=headers)
+        except httpx.TransportError as error:
+            raise RuntimeError(f"the sandbox at {url} does not respond: {error}") from error
+    if response.status_code == 404:
+        raise RuntimeError(f"{url} is not a sandbox")
+    if not response.is_success:
+        raise RuntimeError(f"the sandbox has refused the request: {response.text}")
+    return response.json()

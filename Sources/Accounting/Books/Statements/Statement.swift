@@ -44,6 +44,9 @@ package struct Statement: Sendable {
   /// belongs to another day, or a later one is dated before the period's end.
   package var hasBackdated: Bool = false
 
+  /// Whether the statement says that its ledger is a sandbox.
+  package var isSandbox: Bool = false
+
   /// What a reader should know if ``hasBackdated``.
   package static let backdatedNote: String =
     "The account has backdated entries, and these figures go by the time of logging. The statement"
@@ -139,7 +142,8 @@ package struct Statement: Sendable {
         "complete": byDate?.isFinal ?? (logEnd == nil),
       ]
       let dated: JSONMembers = byDate.map { ["dates": "value", "final": $0.isFinal] } ?? [:]
-      return (members + dated + (hasBackdated ? ["backdated": true] : [:])).bytes + [0x0a]
+      let kind: JSONMembers = isSandbox ? ["sandbox": true] : [:]
+      return (members + dated + kind + (hasBackdated ? ["backdated": true] : [:])).bytes + [0x0a]
     }
   }
 }

@@ -81,7 +81,9 @@ extension Statement {
     ReportText.grouped(units, decimals: account.currency.exponent)
   }
 
-  private var title: String { "Statement of \(account.text) in \(account.currency.code)" }
+  private var title: String {
+    "Statement of \(account.text) in \(account.currency.code)" + (isSandbox ? " (sandbox)" : "")
+  }
 
   private func page(of days: Range<Day>, isFinal: Bool) -> StatementPage {
     let ends = [

@@ -12,7 +12,7 @@ package struct ConsistencyReport: Sendable {
   /// The newer one.
   package let new: LogCheckpoint
   /// The files that were used for the check.
-  package let provenance: Provenance
+  package private(set) var provenance: Provenance
 
   /// Verifies, without any log, that the log of the checkpoint in `oldPath` is a prefix of the log
   /// of the checkpoint in the proof.
@@ -43,6 +43,7 @@ package struct ConsistencyReport: Sendable {
       if isAcrossUpgrade, error == .notConsistent { throw .checkpointOfFormatOne(oldPath) }
       throw .evidence(proofPath, error)
     }
+    provenance.isSandbox = new.cluster.isSandbox
   }
 
   /// What is proven, as a sentence.

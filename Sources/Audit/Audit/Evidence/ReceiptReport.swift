@@ -40,6 +40,7 @@ package struct ReceiptReport: Sendable {
       throw .evidence(path, error)
     }
     provenance = try Provenance(files: [path, policyPath] + successionPaths, in: files)
+    provenance?.isSandbox = checkpoint.cluster.isSandbox
   }
 
   /// Verifies the text of a receipt under a trust policy alone.

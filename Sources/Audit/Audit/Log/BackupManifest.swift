@@ -93,7 +93,7 @@ extension LogFault {
           path: path, offset: 0, index: .zero,
           reason: "the file differs from its entry in \(BackupLayout.listName)")
       case .taken, .notADirectory, .unnamed, .notTheKey, .unfinished, .unproven, .notAMember,
-        .numberTaken, .unreachable, .newerVersion, .notReached, .reopens, .audit, .log:
+        .numberTaken, .unreachable, .newerVersion, .notReached, .reopens, .sandbox, .audit, .log:
         self.init(path: directory, offset: 0, index: .zero, reason: error.sentence)
       }
     }

@@ -31,6 +31,8 @@ package enum BackupProblem: Error, Sendable {
   case notReached(String)
   /// The restore would open closed periods. The string names them.
   case reopens(String)
+  /// The backup is that of a sandbox.
+  case sandbox
   /// A file operation failed, or the log or the evidence is invalid.
   case audit(AuditError)
   /// The hard state could not be written.
@@ -62,6 +64,9 @@ package enum BackupProblem: Error, Sendable {
       "nothing is restored: the log has had members up to \(highest). Give --join a higher"
         + " --number."
     case .unreachable(let sentence): sentence
+    case .sandbox:
+      "nothing is restored: this is the backup of a sandbox, which can never become a production"
+        + " ledger."
     case .audit(let error): error.description
     case .log(let error): error.sentence
     }
@@ -79,7 +84,7 @@ package enum BackupProblem: Error, Sendable {
     switch self {
     case .notTheKey, .notAMember, .numberTaken, .unreachable: true
     case .taken, .notADirectory, .unnamed, .unfinished, .changed, .missing, .unproven,
-      .newerVersion, .notReached, .reopens, .audit, .log:
+      .newerVersion, .notReached, .reopens, .sandbox, .audit, .log:
       false
     }
   }

@@ -46,8 +46,18 @@ package struct Provenance: Hashable, Sendable {
   /// never read a clock.
   package var madeAtNanoseconds: Int64?
 
+  /// Whether an input comes from a sandbox.
+  package var isSandbox: Bool
+
+  /// The sentence with which reports point out a sandbox.
+  package static let sandboxNote: String =
+    "This ledger is a sandbox for tests, and its clock can be moved."
+
   /// Creates a provenance that contains only the inputs.
-  package init(inputs: [Input]) { self.inputs = inputs }
+  package init(inputs: [Input]) {
+    self.inputs = inputs
+    isSandbox = inputs.contains { $0.clusterID?.isSandbox == true }
+  }
 
   /// Describes the files that a proof was checked with.
   package init(files paths: [String], in files: some LogFileSystem) throws(AuditError) {
@@ -87,6 +97,9 @@ extension LogSurvey {
 }
 
 extension AgreedLog {
+  /// Whether this is the log of a sandbox.
+  package var isSandbox: Bool { surveys.contains { $0.cluster?.isSandbox == true } }
+
   /// The provenance of a report about this log up to `last`.
   package func provenance(
     through last: LogIndex, ledgerDigest: Digest256? = nil
@@ -114,6 +127,7 @@ extension Provenance {
     if let madeAtNanoseconds {
       lines[0] += ", made at \(TimeText.text(nanoseconds: madeAtNanoseconds, decimals: 0))"
     }
+    if isSandbox { lines.append(Self.sandboxNote) }
     lines += inputs.map { input in
       let details = [
         input.clusterID.map { "cluster \($0)" },
@@ -158,7 +172,8 @@ extension Provenance: JSONObject {
       "tool": Self.toolName, "version": Self.toolVersion, "report_format": Self.reportFormat,
     ]
     let time: JSONMembers = madeAtNanoseconds.map { ["made_at": TimeText.exact($0)] } ?? [:]
-    return tool + time
+    let kind: JSONMembers = isSandbox ? ["sandbox": true] : [:]
+    return tool + time + kind
       + [
         "inputs": inputs, "last_index": lastIndex, "chain_hash": chainHash,
         "ledger_digest": ledgerDigest,

@@ -34,7 +34,7 @@ package enum EvidenceSummary {
       "durable": unsigned.map { ["index": $0.index.rawValue, "path": $0.path] as JSONMembers },
       "damaged": signed.damaged + signed.equivocations.map(\.sentence),
       "problems": signed.problems, "has_newer": signed.hasNewer,
-      "checkpoints": signed.found.map(json),
+      "checkpoints": signed.found.map(json), "sandbox": cluster?.isSandbox ?? false,
     ]
   }
 

@@ -83,6 +83,7 @@ package struct RestoredDirectory: Sendable {
     _ identity: RestoredIdentity, _ stop: RestoreStop?, against evidence: BackupEvidence,
     warn: (String) -> Void
   ) throws(BackupProblem) {
+    if evidence.end?.checkpoint.cluster.isSandbox == true { throw .sandbox }
     if let rejection = evidence.end?.rejection {
       guard stop != nil else { throw .unproven(rejection.sentence) }
       warn(
@@ -130,6 +131,7 @@ package struct RestoredDirectory: Sendable {
   ) throws(BackupProblem) {
     let directoryID: UInt64 = named == 0 ? newDirectoryID : named
     guard let cluster = log.cluster else { throw .unproven("the log is empty") }
+    guard !cluster.isSandbox else { throw .sandbox }
     try? files.remove("\(directory)/\(hardStateName)")
     do throws(LogError) {
       var file = try HardStateFile(

@@ -103,6 +103,33 @@ package enum ChildProcess {
     for descriptor in ProcessState.descriptors(of: getpid()) ?? [] where descriptor > 2 {
       posix_spawn_file_actions_addclose(&actions, descriptor)
     }
+    return try spawn(program, arguments, &actions, environment, isDetached: isDetached)
+  }
+
+  /// Starts a program in its own session, and passes it `sockets` as the descriptors from 3 on.
+  /// All its output goes to this process's standard error.
+  package static func launch(
+    _ program: String, _ arguments: [String], passing sockets: [Int32],
+    environment: [String: String]
+  ) throws(CommandFailure) -> Int32 {
+    var actions = posix_spawn_file_actions_t()
+    posix_spawn_file_actions_init(&actions)
+    defer { posix_spawn_file_actions_destroy(&actions) }
+    // Copies with higher numbers cannot be overwritten before their turn.
+    let copies: [Int32] = sockets.map { fcntl($0, F_DUPFD_CLOEXEC, Int32(3 + sockets.count)) }
+    defer { for copy in copies { close(copy) } }
+    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+    posix_spawn_file_actions_adddup2(&actions, 2, 1)
+    for (copy, target) in zip(copies, Int32(3)...) {
+      posix_spawn_file_actions_adddup2(&actions, copy, target)
+    }
+    return try spawn(program, arguments, &actions, environment, isDetached: true)
+  }
+
+  private static func spawn(
+    _ program: String, _ arguments: [String], _ actions: inout posix_spawn_file_actions_t,
+    _ environment: [String: String]?, isDetached: Bool
+  ) throws(CommandFailure) -> Int32 {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }

@@ -112,6 +112,8 @@ extension ExaminedNode {
     self.init(report.name, metrics: await get("/metrics")?.text ?? "")
     (refusal, remark) = (report.refusal?["reason"]?.text, report.remark)
     now = report.health?["timestamp"]?.double ?? report.status?["timestamp"]?.double ?? 0
+    // The certificates and keys of a sandbox expire by the real time.
+    if report.status?["sandbox"]?.bool == true { now = Double(PKICommand.now) }
     if let shown = report.status?["clock"], let status = shown["status"]?.text {
       clock = (status, shown["reference"]?.text ?? "")
       timeServers = (shown["sources"]?.elements ?? []).filter { $0["kind"]?.text == "time_server" }

@@ -61,7 +61,10 @@ extension LogError {
       "\(path) is missing, and the log is not empty: the node's votes are lost. Restore the file,"
         + " or bring the node back under a new number (syncpay members add, then replace), with an"
         + " empty directory"
-    case .hardStateOfOtherCluster(let path):
+    case .hardStateOfOtherCluster(let path, true):
+      "\(path) belongs to a sandbox, which can never become a production ledger; use another"
+        + " node.data_directory"
+    case .hardStateOfOtherCluster(let path, false):
       "\(path) belongs to another cluster; check cluster.name and node.data_directory"
     case .directoryOfOtherNode(let path, let owner):
       "\(path) is the data directory of node \(owner.rawValue); neither it nor a copy of it can be"

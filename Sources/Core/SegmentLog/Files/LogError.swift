@@ -135,7 +135,7 @@ package enum LogError: Error, Sendable {
   /// The hard-state file is missing, and the log is not empty.
   case hardStateMissing(path: String)
   /// The hard state belongs to another cluster.
-  case hardStateOfOtherCluster(path: String)
+  case hardStateOfOtherCluster(path: String, isSandbox: Bool = false)
   /// The data directory belongs to a node with another number.
   case directoryOfOtherNode(path: String, owner: NodeID)
 

@@ -1,6 +1,9 @@
 import Bytes
 
 /// Identifies a cluster: the first 16 bytes of SHA-256 of the cluster's name.
+///
+/// The id of a sandbox is `sandbox:` and eight random bytes instead. No name is known that has such
+/// a hash, so no production node of any release can open a sandbox's files.
 package struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   /// Length in bytes.
   package static let byteCount = 16
@@ -12,6 +15,15 @@ package struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   package init(name: String) {
     self.init(at: 0, in: Digest256Hasher.digest(Array(name.utf8).span.bytes).bytes.span.bytes)
   }
+
+  /// Creates the id of a sandbox from a random number.
+  package init(sandbox random: UInt64) { (low, high) = (Self.sandboxPrefix, random) }
+
+  /// The bytes of `sandbox:` as a little-endian word.
+  private static let sandboxPrefix: UInt64 = 0x3A78_6F62_646E_6173
+
+  /// Whether the ledger is a sandbox, whose clock can be moved.
+  package var isSandbox: Bool { low == Self.sandboxPrefix }
 
   /// Creates an id from 16 bytes. Nil for any other length.
   package init?(bytes: [UInt8]) {

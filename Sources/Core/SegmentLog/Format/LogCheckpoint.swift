@@ -28,6 +28,7 @@ package struct LogCheckpoint: Hashable, Sendable {
   private static let batchWord = "batch"
   private static let ledgerWord = "ledger"
   private static let membersWord = "members"
+  private static let sandboxLine: String = "sandbox"
 
   /// The cluster that the log belongs to.
   package let cluster: ClusterID
@@ -106,6 +107,7 @@ package struct LogCheckpoint: Hashable, Sendable {
       members = MembersReference(sequence: EventSequence(sequence), hash: hash)
     }
     let others = checkpoint.extensions.dropFirst(members == nil ? 2 : 3)
+      .dropLast(cluster.isSandbox ? 1 : 0)
     guard !others.contains(where: { $0.hasPrefix(Self.membersWord + " ") }) else {
       throw .malformedCheckpoint
     }
@@ -129,12 +131,13 @@ package struct LogCheckpoint: Hashable, Sendable {
     let membersLines = members.map {
       ["\(Self.membersWord) \($0.sequence.rawValue) \($0.hash.bytes.base64)"]
     }
+    let lastLines: [String] = otherLines + (cluster.isSandbox ? [Self.sandboxLine] : [])
     return Checkpoint(
       origin: Self.origin(of: cluster), size: lastSequence.rawValue, root: root,
       extensions: [
         "\(Self.batchWord) \(index.rawValue) \(hash.bytes.base64)",
         "\(Self.ledgerWord) \(ledgerDigest.bytes.base64)",
-      ] + (membersLines ?? []) + otherLines)
+      ] + (membersLines ?? []) + lastLines)
   }
 
   /// The text that is signed.

@@ -93,7 +93,7 @@ package struct HardStateFile<FS: LogFileSystem>: ~Copyable {
     }
     let copies = try files { () throws(FileError) in try HardStateRecord.readAll(from: file) }
     guard copies.allSatisfy({ $0.clusterID == clusterID }) else {
-      throw .hardStateOfOtherCluster(path: path)
+      throw .hardStateOfOtherCluster(path: path, isSandbox: copies[0].clusterID.isSandbox)
     }
     let newest = copies.max { $0.counter < $1.counter }
     if let number, let owner = newest?.state.number, owner != number {
@@ -133,7 +133,9 @@ package struct HardStateFile<FS: LogFileSystem>: ~Copyable {
       let copies = try? HardStateRecord.readAll(from: file),
       let newest = copies.max(by: { $0.counter < $1.counter })
     else { return }
-    guard newest.clusterID == clusterID else { throw .hardStateOfOtherCluster(path: path) }
+    guard newest.clusterID == clusterID else {
+      throw .hardStateOfOtherCluster(path: path, isSandbox: newest.clusterID.isSandbox)
+    }
     if let owner = newest.state.number, owner != number {
       throw .directoryOfOtherNode(path: directory, owner: owner)
     }

@@ -2,7 +2,7 @@
 
 import { trail } from "./accounts.js";
 import { block, holdButtons, pay, setLimits, setSpendingLimit, setState } from "./actions.js";
-import { Problem, accountPath, get, may, request } from "./api.js";
+import { Problem, accountPath, get, may, request, nodeTime } from "./api.js";
 import { lineChart } from "./chart.js";
 import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, link, money, note, operationLink, pager, save, table } from "./dom.js";
 import { count, grouped, minorUnits, moment } from "./format.js";
@@ -54,9 +54,8 @@ const when = (entry) => h("span", {}, h("time", {}, moment(entry.time)),
  * @param {Account} found
  */
 function statementCard({ account, currency }) {
-  const now = new Date();
   const month = (/** @type {number} */ ahead) =>
-    new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + ahead)).toISOString().slice(0, 10);
+    new Date(Date.UTC(nodeTime.getUTCFullYear(), nodeTime.getUTCMonth() + ahead)).toISOString().slice(0, 10);
   const forms = { html: "page to print", csv: "CSV", json: "JSON", camt053: "camt.053" };
   const result = h("div", { "aria-live": "polite" });
   return card("Statement", dressed(form((query) => request(`${accountPath(account)}/statement`, { ...query, currency }).then(

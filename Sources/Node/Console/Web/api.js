@@ -15,10 +15,14 @@ export class Problem extends Error {
   }
 }
 
-/** The user. Without authentication both are null. */
+/** The node's time as of its last response. That of a sandbox can be far from the browser's. */
+export let nodeTime = new Date();
+
+/** The user. Without authentication, the principal and its rules are null. */
 export const identity = {
   principal: /** @type {?string} */ (null),
   rules: /** @type {?string[]} */ (null),
+  sandbox: false,
 };
 
 /**
@@ -77,6 +81,7 @@ export async function request(path, query = {}, { method = "GET", body, signal }
     const options = { method, headers, body: JSON.stringify(body), signal: limit.signal };
     answer = await fetch(path + queryText(query), { ...options, cache: "no-store" });
     text = await answer.text();
+    nodeTime = new Date(answer.headers.get("Date") ?? nodeTime);
   } catch (error) {
     throw new Problem(0, { error: "The node does not answer" });
   } finally {

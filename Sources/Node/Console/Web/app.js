@@ -37,6 +37,8 @@ const keyForm = (reason) => [heading("", "Sign in"), h("div", { class: "narrow" 
 
 async function identify() {
   Object.assign(identity, { principal: null, rules: null }, await get("v1/identity"));
+  fill(part("#sandbox"), identity.sandbox && banner("warning", h("strong", {}, "This is a sandbox."),
+    " Its clock can be moved, and its data is removed when it ends."));
   get("v1/members").then((/** @type {import("./types.js").Members} */ cluster) => {
     others = cluster.members.filter((member) => member.name !== cluster.node_id && member.client);
   }, () => {});

@@ -427,4 +427,5 @@ export const describe = ({ record, event, checkpoint, signers, outcome }) => [
   ["Id", record.id], ["Type", record.type], ...record.facts,
   ...(outcome?.steps ?? []).map((step) => /** @type {[string, string]} */ (["Applied", step])),
   ["Event", `${event} of ${checkpoint.size}`], ["Signed by", signers.join(", ") || checkpoint.origin],
+  .../** @type {[string, string][]} */ (checkpoint.text.endsWith("\nsandbox\n") ? [["Ledger", "a sandbox for tests"]] : []),
 ];

@@ -180,8 +180,8 @@ extension APISchema {
         "finding": string(), "cure": string(),
       ])
     let identity = object(
-      "Both are null if the client needs no credentials",
-      ["principal": string().orNull, "rules": array(string()).orNull])
+      "The principal and its rules are null if the client needs no credentials",
+      ["principal": string().orNull, "rules": array(string()).orNull, "sandbox?": boolean()])
     return [
       ("BranchPage", object("", ["branches": array(branch), "next_cursor": cursor])),
       ("Findings", object("", ["findings": array(finding)])), ("Identity", identity),
@@ -331,7 +331,8 @@ extension APISchema {
     let status = alive.adding(
       "The node's state; the manual describes its fields",
       [
-        "cluster": string(), "payments_refused": refusal, "reasons": array(string()),
+        "cluster": string(), "sandbox?": boolean(), "payments_refused": refusal,
+        "reasons": array(string()),
         "is_leader": boolean(), "role": word("", ["leader", "follower", "candidate"]),
         "leader": string().orNull, "term": integer(), "commit_index": integer(),
         "applied_index": integer(), "last_sequence": integer(), "transaction_count": paymentCount,

@@ -24,6 +24,8 @@ package struct NodeIdentity: Sendable {
   package var hasArchive = false
   /// The setting `cluster.may_found`.
   package var mayFound = true
+  /// Whether its ledger is a sandbox.
+  package var isSandbox: Bool = false
   /// Who can reach it.
   package var exposure = ExaminedNode.Exposure()
   /// Names of all nodes, including this one.

@@ -208,7 +208,7 @@ package struct OperatorBody {
 
   // MARK: Fields
 
-  private subscript(_ name: String) -> String? { fields.first { $0.name == name }?.value }
+  subscript(_ name: String) -> String? { fields.first { $0.name == name }?.value }
 
   private func text(_ name: String) throws(HTTPProblem) -> String {
     guard let value = self[name] else {
@@ -229,7 +229,7 @@ package struct OperatorBody {
     self[name] == nil ? nil : try node(name)
   }
 
-  private static func invalid(_ name: String, _ what: String) -> HTTPProblem {
+  static func invalid(_ name: String, _ what: String) -> HTTPProblem {
     HTTPProblem(400, "field_invalid", "Field \(name) \(what)", field: name)
   }
 }
@@ -237,8 +237,8 @@ package struct OperatorBody {
 extension OperatorBody {
   /// Reads a JSON object. Each member must have a name in `known` and a string or number as its
   /// value, and may appear once.
-  private init(
-    _ bytes: borrowing RawSpan, known: [String], lists: [String] = []
+  init(
+    _ bytes: borrowing RawSpan, known: [String], lists: [String] = [], booleans: [String] = []
   ) throws(HTTPProblem) {
     var scanner = JSONScanner(bytes, limits: Self.limits)
     let body = try Self.value(&scanner, bytes, field: nil)
@@ -256,6 +256,8 @@ extension OperatorBody {
           400, "json_duplicate_key", "Field \(name) is given twice; give it once", field: name)
       }
       switch try Self.value(&scanner, bytes, field: name) {
+      case .boolean(let value) where booleans.contains(name): fields.append((name, "\(value)"))
+      case _ where booleans.contains(name): throw Self.invalid(name, "must be true or false")
       case .string(let text): fields.append((name, text.text(in: bytes)))
       case .number(let number):
         fields.append((name, OperationFields.whole(number.text(in: bytes))))

@@ -39,7 +39,7 @@ extension AnswerText {
       ] as JSONMembers,
       "uptime": ExactNumber(secondsOf: status.uptimeNanoseconds, decimals: 3),
       "time_offset": ExactNumber(secondsOf: status.clock.correctionNanoseconds, decimals: 9),
-      "clock": ClockAnswer(status),
+      "clock": ClockAnswer(status), "sandbox": identity.isSandbox,
     ]
     let others: JSONMembers = [
       "peer_health": byName(status.peers) { health(of: $0, status) },

@@ -99,7 +99,8 @@ package final class NodeCounters: Sendable {
     lastDamage = directory.map { StoredTime("last-damage", in: $0) }
   }
 
-  private let correctedSeconds: @Sendable () -> Int64
+  /// Corrected time in seconds since 1970, or in a sandbox the real time.
+  package let correctedSeconds: @Sendable () -> Int64
 
   /// Counts a damaged or missing file.
   package func foundDamage(in part: Part) {

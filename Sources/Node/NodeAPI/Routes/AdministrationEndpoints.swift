@@ -55,6 +55,10 @@ extension Endpoint {
       let change = try request.read { body throws(HTTPProblem) in
         try OperatorBody.request(action, body, from: request.party.principal)
       }
+      if case .addLearner = change, node.identity.isSandbox {
+        throw HTTPProblem(
+          409, "sandbox", "A sandbox is a single node and cannot have other members")
+      }
       switch await node.administration.administer(change) {
       case .done(let index):
         guard action == .finalize else { return HTTPAnswer(200, node.text.done(index)) }

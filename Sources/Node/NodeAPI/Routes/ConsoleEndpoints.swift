@@ -15,7 +15,8 @@ extension Endpoint {
     ) { request, node async throws(HTTPProblem) in
       let principal = request.party.principal
       let rules = principal.map { (node.status.access().table.rules[$0] ?? []).map(\.text) }
-      return HTTPAnswer(200, ["principal": principal, "rules": rules])
+      return HTTPAnswer(
+        200, ["principal": principal, "rules": rules, "sandbox": node.identity.isSandbox])
     },
     Endpoint(
       "GET", "/v1/findings", for: [.operate], "lists what syncpay doctor would find at this node"
@@ -48,7 +49,7 @@ extension NodeResources {
       identity.name,
       metrics: MetricText.prometheus(await metrics.metrics(ledger: nil, index: books?.state)))
     own.refusal = status.unavailability?.reason
-    own.now = Double(status.clock.correctedNanoseconds) / 1e9
+    own.now = Double(status.clock.correctedNanoseconds - (sandbox?.offsetNanoseconds ?? 0)) / 1e9
     own.clock = (status.clock.status.name, status.clock.reference.name)
     own.exposure = identity.exposure
     own.lenientRules = PolicyKey.strict.filter { status.policy[$0] == 1 }.map(

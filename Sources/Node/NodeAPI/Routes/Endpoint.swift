@@ -60,7 +60,7 @@ package final class Endpoint: Sendable {
     takesTurn =
       method == "GET" && !["/v1/events", "/ping", "/livez", "/readyz", "/health"].contains(path)
     changesCluster =
-      method != "GET"
+      method != "GET" && !path.hasPrefix(Self.sandboxPrefix)
       && !Set(roles + others).isDisjoint(with: [.operate, .member, .policy, .access])
   }
 

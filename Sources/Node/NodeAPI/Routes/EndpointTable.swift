@@ -42,7 +42,7 @@ package enum EndpointTable {
 
   /// Finds the endpoint for a method and a target (RFC 9112 §3.2.1). Does not parse the query.
   package static func find(
-    method: String, target: String
+    method: String, target: String, isSandbox: Bool = false
   ) throws(HTTPProblem) -> EndpointTarget {
     let bytes = target.utf8
     guard bytes.count <= targetByteCountMax else { throw .targetTooLong }
@@ -52,6 +52,7 @@ package enum EndpointTable {
     var name = ""
     var endpoints = fixed[path] ?? []
     if endpoints.isEmpty, let found = try find(path, method) { (endpoints, name) = found }
+    if endpoints.isEmpty, isSandbox { endpoints = Endpoint.sandbox.filter { $0.path == path } }
     guard !endpoints.isEmpty else { throw .unknownPath(path) }
     let wanted = method == "HEAD" ? "GET" : method
     guard let endpoint = endpoints.first(where: { $0.method == wanted }) else {

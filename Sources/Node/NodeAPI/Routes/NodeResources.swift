@@ -27,6 +27,8 @@ package final class NodeResources: Sendable {
   let evidence: any EvidenceResource
   let log: any LogResource
   let metrics: any MetricsResource
+  /// Nil on a production node.
+  let sandbox: (any SandboxResource)?
   /// Counts answers for the metrics.
   package let counters: NodeCounters
   /// Corrected time, nanoseconds since 1970. No route reads the host's own clock.
@@ -41,11 +43,11 @@ package final class NodeResources: Sendable {
     _ node: some LedgerResource & FeedResource & StatusResource & AdministrationResource
       & EvidenceResource
       & LogResource & MetricsResource, payments: any PaymentResource, identity: NodeIdentity,
-    books: BookIndex? = nil, counters: NodeCounters,
+    books: BookIndex? = nil, sandbox: (any SandboxResource)? = nil, counters: NodeCounters,
     wallNanoseconds: @escaping @Sendable () -> Int64
   ) {
     self.identity = identity
-    (self.payments, self.books) = (payments, books)
+    (self.payments, self.books, self.sandbox) = (payments, books, sandbox)
     ledger = node
     accounts = node
     feed = Feed(node, readerCountMax: identity.feedReadersMax)

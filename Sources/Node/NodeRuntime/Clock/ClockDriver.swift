@@ -30,6 +30,15 @@ struct ClockDriver<Environment: HostEnvironment> {
     environment.publish(clock.discipline)
   }
 
+  /// Begins a new epoch at the host's current time. Only a clock without sources may do that.
+  mutating func restart(at now: HostTime) {
+    precondition(clock.configuration.peers.isEmpty && clock.configuration.servers.isEmpty)
+    clock = NodeClock(
+      configuration: clock.configuration, epoch: clock.discipline.epoch + 1,
+      rawNanoseconds: now.rawNanoseconds, monotonicNanoseconds: now.monotonicNanoseconds)
+    environment.publish(clock.discipline)
+  }
+
   /// Whether the clock has been synchronized since the start.
   var hasSynchronized: Bool { clock.discipline.hasSynchronized }
 

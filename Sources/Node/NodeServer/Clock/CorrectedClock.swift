@@ -21,6 +21,11 @@ final class CorrectedClock: Sendable {
 
   /// The present reading with the discipline behind it; nil while the node starts.
   func readingIfPublished() -> (reading: ClockReading, discipline: ClockDiscipline)? {
+    guard let sandbox = host.sandbox else { return read() }
+    return sandbox.betweenMoves(read)
+  }
+
+  private func read() -> (reading: ClockReading, discipline: ClockDiscipline)? {
     let now = host.now()
     return discipline.withLock { $0 }.map { discipline in
       (
@@ -36,8 +41,8 @@ final class CorrectedClock: Sendable {
     readingIfPublished()?.reading.correctedNanoseconds ?? host.now().rawNanoseconds
   }
 
-  /// Corrected time, seconds since 1970.
-  var seconds: Int64 { nanoseconds / 1_000_000_000 }
+  /// The time for credentials, seconds since 1970: corrected time, or in a sandbox the real time.
+  var seconds: Int64 { (host.sandbox?.realNanoseconds ?? nanoseconds) / 1_000_000_000 }
 
   func setLogTime(nanoseconds: Int64) { logNanoseconds.store(nanoseconds, ordering: .relaxed) }
 
@@ -60,7 +65,7 @@ final class CorrectedClock: Sendable {
   var trueSeconds: ClosedRange<Int64> {
     let billion: Int64 = 1_000_000_000
     guard let reading = readingIfPublished()?.reading, reading.status != .unsynchronized else {
-      let now = host.now().rawNanoseconds / billion
+      let now = (host.sandbox?.realNanoseconds ?? host.now().rawNanoseconds) / billion
       let known = logNanoseconds.load(ordering: .relaxed) / billion
       let log = known == 0 ? now : known
       return min(now, log) - unsynchronizedSeconds...max(now, log) + unsynchronizedSeconds

@@ -30,13 +30,15 @@ package struct ClockDistortion: Hashable, Sendable {
 /// continues from there, because timestamps cannot represent other times.
 package struct HostClock: Sendable {
   private let distortion: ClockDistortion?
+  /// Nil on a production node.
+  let sandbox: SandboxClock?
   private let startNanoseconds: Int64
   private let suspension = Suspension()
   private let kernelError = SharedKernelError()
 
   /// The host's clocks, with the error that a test requests.
-  package init(_ distortion: ClockDistortion? = nil) {
-    self.distortion = distortion
+  package init(_ distortion: ClockDistortion? = nil, sandbox: SandboxClock? = nil) {
+    (self.distortion, self.sandbox) = (distortion, sandbox)
     startNanoseconds = suspension.nanoseconds() + HostClock.read(CLOCK_MONOTONIC_RAW)
   }
 
@@ -72,6 +74,7 @@ package struct HostClock: Sendable {
       best.rawNanoseconds +=
         distortion.offsetNanoseconds + age / 1_000_000 * distortion.driftPartsPerMillion
     }
+    if let sandbox { best.rawNanoseconds += sandbox.offsetNanoseconds }
     return best
   }
 

@@ -291,7 +291,7 @@ extension NodeGateway: AdministrationResource {
   }
 
   func noteBackup() async {
-    let seconds = environment.readClock().correctedNanoseconds / 1_000_000_000
+    let seconds = environment.corrected.seconds
     try? await environment.readers.runIfActive { [backups] in backups.note(seconds: seconds) }
   }
 

@@ -58,6 +58,7 @@ private struct HTTPServer: Service {
     let listener = try await listen(accepted)
     listener.closeFuture.whenComplete { _ in accepted.finish() }
     await withGracefulShutdownHandler {
+      configuration.onListening?(listener)
       await onRunning(listener.localAddress?.port ?? configuration.port)
       await withDiscardingTaskGroup { group in
         for await connection in connections { group.addTask { await serve(connection) } }
@@ -84,6 +85,9 @@ private struct HTTPServer: Service {
         }
       }
     guard let path = configuration.socketPath else {
+      if let socket = configuration.inheritedSocket {
+        return try await bootstrap.withBoundSocket(socket).get()
+      }
       return try await bootstrap.bind(host: configuration.host, port: configuration.port).get()
     }
     let listener =

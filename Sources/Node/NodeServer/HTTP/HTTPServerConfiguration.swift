@@ -1,3 +1,4 @@
+import NIOCore
 import NodeAPI
 
 /// Configuration of the HTTP server: address and limits, with their defaults.
@@ -8,6 +9,10 @@ package struct HTTPServerConfiguration: Sendable {
   package var port = 8080
   /// Path of a Unix socket to listen at instead; nil for host and port.
   package var socketPath: String?
+  /// A socket that is already bound to the host and port; nil to bind a new one.
+  var inheritedSocket: Int32?
+  /// Called with the listener once it accepts connections.
+  var onListening: (@Sendable (any Channel) -> Void)?
   /// Which requests are served, and to whom.
   var access = ListenerAccess()
   /// Maximum length of a request's body, bytes.

@@ -31,7 +31,7 @@ struct RequestFacts: Sendable {
   private var contentLength: Int?
   private var isChunked = false
 
-  init(_ head: HTTPRequestHead) {
+  init(_ head: HTTPRequestHead, isSandbox: Bool) {
     method = head.method.rawValue
     leavesHTTP = head.method == .CONNECT
     isKeptAlive = head.isKeepAlive
@@ -44,7 +44,8 @@ struct RequestFacts: Sendable {
       if leavesHTTP || (isOldVersion && isChunked) { isKeptAlive = false }
     }
     do throws(HTTPProblem) {
-      let found = try EndpointTable.find(method: method, target: Self.originForm(head.uri))
+      let found = try EndpointTable.find(
+        method: method, target: Self.originForm(head.uri), isSandbox: isSandbox)
       (target, endpoint) = (.success(found), found.endpoint)
     } catch {
       (target, endpoint) = (.failure(error), nil)
@@ -195,6 +196,10 @@ struct RequestFacts: Sendable {
     guard contentLength ?? 0 <= limit else { return .failure(.bodyTooLarge(limit: limit)) }
     if let contentEncoding, contentEncoding.lowercased() != "identity" {
       return .failure(.contentEncoded(contentEncoding))
+    }
+    // A web page of any origin can send a request without a body, so browsers must send JSON.
+    if endpoint === Endpoint.sandboxReset, page == nil, !hasLongBody(over: 0) {
+      return .success(.json)
     }
     let wanted = endpoint?.contents ?? []
     guard let contentType else { return .failure(.contentTypeMissing(wanted)) }

@@ -202,7 +202,7 @@ final class RequestHandler: ChannelDuplexHandler {
 /// Requests.
 extension RequestHandler {
   private func begin(_ head: HTTPRequestHead) {
-    let facts = RequestFacts(head)
+    let facts = RequestFacts(head, isSandbox: responder.node.identity.isSandbox)
     let hasLongBody = facts.hasLongBody(over: responder.bodyByteCountMax)
     closes = !facts.isKeptAlive
     exchange = HTTPExchange(facts)

@@ -122,6 +122,18 @@ final class DriverLoop: @unchecked Sendable {
     }
   }
 
+  /// Moves the clock of a sandbox, and returns the new time. On the loop.
+  func move(_ clock: SandboxClock, _ move: ClockMove) throws(HTTPProblem) -> Int64 {
+    let now: Int64 = environment.readClock().correctedNanoseconds
+    let target: Int64 = try move.target(from: now)
+    clock.advance(by: target - min(now, environment.hostTime().rawNanoseconds)) {
+      driver.adoptSandboxTime()
+    }
+    driver.writeBeacon()
+    schedulePump()
+    return target
+  }
+
   /// Makes a new evidence key for this node, and returns the request that lets the log name it; nil
   /// if the key cannot be stored.
   func keyRotation() async -> OperatorRequest? {
@@ -288,11 +300,13 @@ final class DriverLoop: @unchecked Sendable {
   private func openMailbox() {
     let mails = submissionQueue.withLock { exchange(&$0, with: []) }
     let now = environment.clock.now().monotonicNanoseconds
+    // A sandbox's clock may have moved since they arrived, and the log refuses timestamps so old.
+    let moved: ClockReading? = environment.clock.sandbox.map { _ in environment.readClock() }
     let submissions = mails.map { mail in
       Submission(
         token: environment.register(
           mail.completion, id: mail.records.identity?.id, start: now),
-        records: mail.records, reading: mail.reading, wantsEntries: mail.wantsEntries)
+        records: mail.records, reading: moved ?? mail.reading, wantsEntries: mail.wantsEntries)
     }
     driver.submit(submissions)
     schedulePump()

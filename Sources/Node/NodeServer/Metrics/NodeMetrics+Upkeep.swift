@@ -78,7 +78,7 @@ extension NodeMetrics {
       "When the next valid API key expires; absent if none does"
     ) { scrape in
       let ends = scrape.node.access.keys.values.compactMap(\.expiresNanoseconds)
-      return ends.filter { $0 > scrape.clock.correctedNanoseconds }.min().map {
+      return ends.filter { $0 / 1_000_000_000 > scrape.counters.correctedSeconds() }.min().map {
         [Sample($0 / 1_000_000_000)]
       } ?? []
     },

@@ -77,6 +77,8 @@ package struct NodeSettings: Sendable {
   package var isForced = false
   /// Error that a test adds to this node's system clock; nil if there is none.
   package var distortion: ClockDistortion?
+  /// Nil on a production node.
+  package internal(set) var sandbox: SandboxSettings?
   var integers: [String: Int]
 
   /// Length of a consensus tick, milliseconds.
@@ -113,7 +115,8 @@ package struct NodeSettings: Sendable {
       electionTicksMin: ticks(.electionMin), electionTicksMax: ticks(.electionMax),
       inFlightMessagesMax: 256, entriesPerMessageMax: 256,
       leaseTicks: self[.lease] / Self.tickMilliseconds)
-    var replica = ReplicaConfiguration(cluster: ClusterID(name: clusterName), raft: raft)
+    var replica = ReplicaConfiguration(
+      cluster: sandbox?.cluster ?? ClusterID(name: clusterName), raft: raft)
     replica.members = members.map {
       ClusterMember(
         id: $0.id, peerAddress: "\($0.address)", publicKey: pins[$0.id] ?? [])

@@ -41,7 +41,7 @@ extension NodeSettings {
     identity.settings = text.bytes
     identity.peerProtection = peerProtection
     identity.feedReadersMax = self[.httpFeedReadersMax]
-    identity.hasConsole = hasConsole
+    (identity.hasConsole, identity.isSandbox) = (hasConsole, sandbox != nil)
     (identity.hasArchive, identity.mayFound) = (!archiveDirectory.isEmpty, mayFound)
     let address = HostPort(host: httpHost, port: self[.httpPort])
     identity.exposure.publicAddress = address.isLoopback ? nil : "\(address)"
@@ -78,6 +78,13 @@ extension NodeSettings {
     http.batchByteCountMax = self[.httpBatchBytesMax]
     http.batchRequestsMax = self[.httpBatchRequestsMax]
     http.idleNanosecondsMax = Int64(self[.httpIdleSeconds]) * 1_000_000_000
+    if let supervisor = sandbox?.supervisor {
+      let (count, hasTLS): (Int, Bool) = (adminSocket == nil ? 1 : 2, httpTLS != nil)
+      http.inheritedSocket = SandboxSupervisor.listeningSocket
+      http.onListening = {
+        if supervisor.add(listener: $0) == count { supervisor.reportReady(hasTLS: hasTLS) }
+      }
+    }
     return http
   }
 }

@@ -106,14 +106,17 @@ def _skew(spark: Any, log: Log, given: argparse.Namespace) -> reports.Report:
     return reports.skew(verdict, spreads)
 
 
-def _run(
-    given: argparse.Namespace, spark: Any, cleanup: contextlib.ExitStack
-) -> tuple[reports.Report, int]:
+def _open(given: argparse.Namespace) -> Log:
     options = [f"--policy={given.policy}"] if given.policy else []
     options += [
         f"--{name}={one}" for name in ("checkpoint", "succession") for one in vars(given)[name]
     ]
-    log = Log(given.path, find_program(given.program), options)
+    return Log(given.path, find_program(given.program), options)
+
+
+def _run(
+    given: argparse.Namespace, log: Log, spark: Any, cleanup: contextlib.ExitStack
+) -> tuple[reports.Report, int]:
     out = Place.of(given.output) if given.command == "export" else None
     if out and out.files.get_file_info(out.path).type != fs.FileType.NotFound:
         raise AuditError(f"{given.output} exists; name another", USAGE)
@@ -150,11 +153,15 @@ def main(arguments: Sequence[str] | None = None, spark: Any = None) -> int:
     given = _parser().parse_args(arguments)
     try:
         with contextlib.ExitStack() as cleanup:
-            (report, lines), status = _run(given, spark, cleanup)
+            log = _open(given)
+            (report, lines), status = _run(given, log, spark, cleanup)
     except (AuditError, OSError, PySparkException) as error:
         # Spark's message has the executor's traceback, whose last line is the cause.
         cause = str(error).strip().splitlines()[-1]
         print(f"syncpay-spark: {cause}", file=sys.stderr)
         return error.status if isinstance(error, AuditError) else UNREADABLE
+    if log.evidence.get("sandbox"):
+        report["sandbox"] = True
+        lines.append("This ledger is a sandbox for tests, and its clock can be moved.")
     print(reports.as_json(report) if given.format == "json" else "\n".join(lines))
     return status

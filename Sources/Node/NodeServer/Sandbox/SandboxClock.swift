@@ -1,0 +1,33 @@
+import NodeRuntime
+import Synchronization
+
+/// The offset that a sandbox adds to the host's system clock.
+package final class SandboxClock: Sendable {
+  private let real: HostClock = HostClock()
+  private let offset: Atomic<Int64> = Atomic(0)
+  /// Held during a move. A reader that saw the new offset with the old clock discipline would take
+  /// the move for an error of the host's clock.
+  private let moving: Mutex<Void> = Mutex(())
+
+  /// Starts at `time`, in nanoseconds since 1970, or else at the real time.
+  init(startingAt time: Int64?) {
+    if let time { offset.store(time - realNanoseconds, ordering: .relaxed) }
+  }
+
+  var offsetNanoseconds: Int64 { offset.load(ordering: .relaxed) }
+
+  var realNanoseconds: Int64 { real.now().rawNanoseconds }
+
+  /// Moves the clock forward. `publish` must publish a clock discipline for the new time.
+  func advance(by nanoseconds: Int64, publish: () -> Void) {
+    precondition(nanoseconds >= 0)
+    moving.withLock { _ in
+      offset.add(nanoseconds, ordering: .relaxed)
+      publish()
+    }
+  }
+
+  func betweenMoves<Value: Sendable>(_ read: () -> Value) -> Value {
+    moving.withLock { _ in read() }
+  }
+}
