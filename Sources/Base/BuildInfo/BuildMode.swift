@@ -21,7 +21,7 @@ package enum BuildMode: String, Sendable {
   /// What `--version` says about the mode. It says nothing about an optimized build.
   package var label: String? { self == .release ? nil : "[\(rawValue) build]" }
 
-  /// The mode of the program that has printed this line for `--version`.
+  /// Creates the mode of the program that has printed this line for `--version`.
   package init(versionLine: String) {
     let words = versionLine.split(separator: " ")
     self = [Self.debug, .quick].first { words.contains("[\($0.rawValue)") } ?? .release

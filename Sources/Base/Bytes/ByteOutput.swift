@@ -1,7 +1,7 @@
 /// Writes little-endian fields into memory that has room for them. An array checks its room and its
 /// owner with each append, which takes longer than a short field.
 public struct ByteOutput {
-  /// Most bytes of a varint.
+  /// The maximum number of bytes in a varint.
   @inlinable public static var varintByteCountMax: Int { 10 }
 
   /// Where the next byte goes.

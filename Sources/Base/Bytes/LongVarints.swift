@@ -1,6 +1,6 @@
 /// LEB128 integers of up to 128 bits. One that fits 64 bits has the bytes of the shorter form.
 extension ByteOutput {
-  /// Most bytes of such an integer.
+  /// The maximum number of bytes of such an integer.
   @inlinable public static var varint128ByteCountMax: Int { 19 }
 
   /// Writes the bits of `value` as an unsigned integer.

@@ -5,13 +5,14 @@ import Glibc
 package struct SharedLibrary {
   private let handle: UnsafeMutableRawPointer
 
-  /// Nil if it is not installed.
+  /// Loads a library, or returns nil if it is not installed.
   package init?(_ fileName: String) {
     guard let handle = dlopen(fileName, RTLD_NOW) else { return nil }
     self.handle = handle
   }
 
-  /// A function; nil if the library lacks it. `Function` must be its type, with `@convention(c)`.
+  /// Returns a function, or nil if the library lacks it. `Function` must be its type, with
+  /// `@convention(c)`.
   package subscript<Function>(name: String) -> Function? {
     dlsym(handle, name).map { withUnsafeBytes(of: $0) { $0.load(as: Function.self) } }
   }

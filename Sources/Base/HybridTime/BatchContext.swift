@@ -4,18 +4,18 @@ package import Bytes
 package struct BatchContext: Hashable, Sendable {
   /// The sequence of the first event.
   package let firstSequence: EventSequence
-  /// Number of events.
+  /// The number of events.
   package let count: UInt64
   /// The hash that covers the records.
   package let hash: Digest256
-  /// The leader's stamp when it closed the batch.
+  /// The leader's timestamp when it closed the batch.
   package let stamp: Stamp
   /// Whether the batch is the first of a segment.
   package let startsSegment: Bool
-  /// The earliest corrected time of its events, nanoseconds since 1970.
+  /// The earliest corrected time of its events, in nanoseconds since 1970.
   package let correctedMin: Int64
 
-  /// A context from its parts.
+  /// Creates a context from its parts.
   package init(
     firstSequence: EventSequence, count: UInt64, hash: Digest256, stamp: Stamp,
     startsSegment: Bool = false, correctedMin: Int64? = nil

@@ -4,9 +4,8 @@ package enum HTTPDate {
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
   ]
 
-  /// The IMF-fixdate of a time (RFC 9110 §5.6.7): `Sun, 06 Nov 1994 08:49:37 GMT`.
-  ///
-  /// An earlier time than 1970 gives that.
+  /// Formats a time as an IMF-fixdate (RFC 9110 §5.6.7), like `Sun, 06 Nov 1994 08:49:37 GMT`.
+  /// Times before 1970 become the start of 1970.
   package static func text(unixSeconds: Int64) -> String {
     let time = CivilTime(secondsSince1970: Int(max(unixSeconds, 0)))
     // 1970-01-01 was a Thursday.
@@ -33,8 +32,8 @@ package enum HTTPDate {
     return Int64(date.daysSince1970 * 86_400 + all[2] * 3600 + all[3] * 60 + all[4])
   }
 
-  /// The time that a field `Retry-After` asks to wait, at most an hour (RFC 9110 §10.2.3). `date`:
-  /// the answer's field `Date`, which is read from the same clock; it wins over `now`.
+  /// Returns the time that a field `Retry-After` asks to wait, at most an hour (RFC 9110 §10.2.3).
+  /// `date` is the response's field `Date`, which is read from the same clock; it wins over `now`.
   package static func delay(retryAfter: String, date: String?, now: Int64) -> Duration? {
     let seconds =
       Int64(retryAfter) ?? unixSeconds(retryAfter).map { $0 - (date.flatMap(unixSeconds) ?? now) }

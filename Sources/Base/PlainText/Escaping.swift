@@ -8,7 +8,7 @@ package enum Escaping {
 
   /// Appends a field of CSV (RFC 4180).
   ///
-  /// `guardsFormula`: a text that ``isFormula(_:)`` gets an apostrophe before it, and is quoted.
+  /// `guardsFormula` is a text that ``isFormula(_:)`` gets an apostrophe before it, and is quoted.
   package static func appendCSV(_ text: String, guardsFormula: Bool, to bytes: inout [UInt8]) {
     let isGuarded = guardsFormula && beginsFormula(text.utf8.first { $0 != apostrophe })
     let isQuoted =
@@ -23,7 +23,7 @@ package enum Escaping {
     bytes.append(quote)
   }
 
-  /// A line of CSV, without its end.
+  /// Returns a line of CSV, without its end.
   package static func csv(_ fields: [String], guardsFormulas: Bool) -> String {
     var bytes: [UInt8] = []
     for (position, field) in fields.enumerated() {
@@ -33,8 +33,8 @@ package enum Escaping {
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  /// Whether a spreadsheet would compute a cell with this text (CWE-1236). Apostrophes at its start
-  /// do not count, so that a guard can always be told from them, and removed again.
+  /// Returns whether a spreadsheet would compute a cell with this text (CWE-1236). Apostrophes at
+  /// its start do not count, so that a guard can always be told from them, and removed again.
   package static func isFormula(_ text: [UInt8]) -> Bool {
     beginsFormula(text.first { $0 != apostrophe })
   }

@@ -1,10 +1,11 @@
 /// An international bank account number (ISO 13616), as people write it: also in groups, or in
 /// small letters.
 package struct IBAN {
-  /// In capitals, without spaces.
+  /// The IBAN in capitals, without spaces.
   package let compact: [UInt8]
 
-  /// Nil unless the text has two letters, two digits, and 11 to 30 more of either.
+  /// Parses an IBAN, or returns nil unless the text has two letters, two digits, and 11 to 30 more
+  /// of either.
   package init?(_ text: [UInt8]) {
     guard (15...80).contains(text.count), (text[0] | 0x20) &- 0x61 < 26, text[2] &- 0x30 < 10 else {
       return nil
@@ -21,14 +22,14 @@ package struct IBAN {
     byte &- 0x30 < 10 ? Int(byte) - 0x30 : byte &- 0x41 < 26 ? Int(byte) - 55 : nil
   }
 
-  /// Whether its check digits are right.
+  /// Whether the IBAN's check digits are right.
   package var isValid: Bool {
     let values = (compact.dropFirst(4) + compact.prefix(4)).compactMap(Self.value)
     return values.reduce(0) { ($0 * ($1 > 9 ? 100 : 10) + $1) % 97 } == 1
   }
 
-  /// Whether it has the length that its country's numbers have. Other texts of this form are rather
-  /// codes of something else.
+  /// Whether the IBAN has the length that its country's numbers have. Other texts of this form are
+  /// rather codes of something else.
   package var hasItsLength: Bool {
     Self.countries[compact.count]?.split(separator: " ").contains {
       $0.utf8.elementsEqual(compact.prefix(2))

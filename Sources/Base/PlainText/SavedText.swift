@@ -2,16 +2,16 @@
 package enum SavedText {
   /// The forms of Unicode that a file reveals by its first bytes.
   package enum Encoding: String, Sendable {
-    /// Also all that has no other sign.
+    /// UTF-8, which is also the default.
     case utf8 = "UTF-8"
-    /// What Windows calls Unicode.
+    /// Little-endian UTF-16, which Windows calls Unicode.
     case utf16LittleEndian = "UTF-16LE"
-    /// The other order of bytes.
+    /// Big-endian UTF-16.
     case utf16BigEndian = "UTF-16BE"
   }
 
-  /// The encoding of a file that begins with these bytes, and the length of its byte order mark.
-  /// Without a mark, UTF-16 is known by the zero bytes of its first two characters.
+  /// Returns the encoding of a file that begins with these bytes, and the length of its byte order
+  /// mark. Without a mark, UTF-16 is known by the zero bytes of its first two characters.
   package static func encoding(of start: [UInt8]) -> (encoding: Encoding, markByteCount: Int) {
     if start.starts(with: [0xef, 0xbb, 0xbf]) { return (.utf8, 3) }
     if start.starts(with: [0xff, 0xfe]) { return (.utf16LittleEndian, 2) }
@@ -23,7 +23,8 @@ package enum SavedText {
     }
   }
 
-  /// A file as UTF-8 without a byte order mark. What is neither UTF-8 nor UTF-16 is not changed.
+  /// Returns a file as UTF-8 without a byte order mark. What is neither UTF-8 nor UTF-16 is not
+  /// changed.
   package static func utf8(_ file: [UInt8]) -> [UInt8] {
     let (encoding, markByteCount) = encoding(of: file)
     guard encoding != .utf8 else { return Array(file.dropFirst(markByteCount)) }
@@ -35,8 +36,8 @@ package enum SavedText {
     return String(validating: units, as: UTF16.self).map { Array($0.utf8) } ?? file
   }
 
-  /// The lines of a file as a program wrote them: each ends with LF alone, and no empty one is the
-  /// first or the last. Nil if the file is not text.
+  /// Returns the lines of a file as a program wrote them: each ends with LF alone, and no empty one
+  /// is the first or the last. Returns nil if the file is not text.
   package static func lines(_ file: [UInt8]) -> String? {
     var text: [UInt8] = []
     var returnCount = 0

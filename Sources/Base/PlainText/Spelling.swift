@@ -1,7 +1,7 @@
 /// Finds what was meant by a misspelt word.
 package enum Spelling {
-  /// The number of insertions, deletions, replacements and swaps of adjacent characters that turn
-  /// one word into the other (Damerau, 1964).
+  /// Returns the number of insertions, deletions, replacements and swaps of adjacent characters
+  /// that turn one word into the other (Damerau, 1964).
   package static func distance(_ left: String, _ right: String) -> Int {
     let (left, right) = (Array(left), Array(right))
     var rows = [Array(0...right.count)]

@@ -5,7 +5,8 @@ import Synchronization
 final class CheckedPages: Sendable {
   static let pageByteCount: Int32 = 4096
   static let reservedByteCount: Int32 = 8
-  /// A write-ahead log has a header of 32 bytes, and one of this size before each page.
+  /// The size of the header before each page of the write-ahead log. The log itself has a header of
+  /// 32 bytes.
   static let frameHeaderByteCount: Int32 = 24
 
   private struct Known { weak var pages: CheckedPages? }
@@ -23,8 +24,8 @@ final class CheckedPages: Sendable {
 
   deinit { if sums >= 0 { close(sums) } }
 
-  /// Whether a page is the one that was written last. The first is exempt: after a crash, SQLite
-  /// reads it before it has found the newer one in its log.
+  /// Returns whether a page is the one that was written last. The first is exempt: after a crash,
+  /// SQLite reads it before it has found the newer one in its log.
   fileprivate func isCurrent(_ sum: UInt64, at offset: Int64) -> Bool {
     var known: UInt64 = 0
     return offset == 0 || pread(sums, &known, 8, Self.place(offset)) != 8 || known == 0
@@ -37,7 +38,7 @@ final class CheckedPages: Sendable {
 
   private static func place(_ offset: Int64) -> Int { Int(offset) / Int(pageByteCount) * 8 }
 
-  /// That of the database which is at this path now.
+  /// Returns the shared state of the database that is currently at a path.
   static func at(_ path: String) -> CheckedPages {
     var status: stat = stat()
     guard stat(path, &status) == 0 else { return CheckedPages(path) }
@@ -84,7 +85,7 @@ final class CheckedFile {
   /// The size up to which the file may grow without a look at the disk.
   private var allowedEnd: Int64 = 0
 
-  /// A copy of a `sqlite3_vfs` that opens checked files; nil if it has another version.
+  /// Returns a copy of a `sqlite3_vfs` that opens checked files, or nil if it has another version.
   static func fileSystem(over base: Words) -> Words? {
     guard UnsafeRawPointer(base).load(as: Int32.self) == 3 else { return nil }
     let system: Words = .allocate(capacity: systemWordCount + 1)
@@ -147,7 +148,8 @@ final class CheckedFile {
   private static let contentByteCount: Int = Int(
     CheckedPages.pageByteCount - CheckedPages.reservedByteCount)
 
-  /// Each step is a bijection, so a change of one word always shows.
+  /// Computes a page's checksum. Each round is a bijection, so a change of one word is always
+  /// detected.
   private static func checksum(_ page: UnsafeRawPointer, at offset: Int64) -> UInt64 {
     var (sum, place) = (UInt64(truncatingIfNeeded: offset) &+ 1, 0)
     while place < contentByteCount {
@@ -185,7 +187,7 @@ final class CheckedFile {
     _ file: File, _ bytes: UnsafeMutableRawPointer, _ count: Int32, _ offset: Int64
   ) -> Int32 {
     if isLog, offset == 0 {
-      // The log begins again.
+      // SQLite has restarted the write-ahead log.
       allowedEnd = 0
       pages.logged.withLock { $0 = [:] }
     }

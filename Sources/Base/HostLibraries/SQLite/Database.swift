@@ -3,7 +3,7 @@ import Synchronization
 /// Why SQLite failed.
 package struct SQLiteError: Error, Sendable, CustomStringConvertible {
   package let description: String
-  /// Whether the file is no database, or a damaged one.
+  /// Whether the file is no database, or a corrupted one.
   package let isDamage: Bool
   /// Whether the disk has no room.
   package var isFull: Bool = false
@@ -21,7 +21,7 @@ package final class Database {
     case null
   }
 
-  /// The present row of a result.
+  /// The current row of a result.
   package struct Row {
     fileprivate let statement: Handle
     fileprivate let library: Library
@@ -38,7 +38,7 @@ package final class Database {
   private let library: Library
   private var handle: Handle?
   private var checkedPages: CheckedPages?
-  /// By their text.
+  /// The prepared statements, keyed by their SQL.
   private var statements: [String: Handle] = [:]
 
   /// Opens a database, or creates it if that is allowed. With `checksPages` its pages have
@@ -93,7 +93,7 @@ package final class Database {
   }
 
   /// Copies the write-ahead log into the database, as far as readers and the disk allow.
-  /// `pageCount`: the valid pages in the log afterwards.
+  /// `pageCount` is the valid pages in the log afterwards.
   package func checkpoint(_ mode: CheckpointMode) throws(SQLiteError) -> (
     isComplete: Bool, pageCount: Int
   ) {
@@ -167,7 +167,8 @@ package final class Database {
     return new
   }
 
-  /// The last -1 is SQLITE_TRANSIENT: SQLite copies the bytes.
+  /// Binds a value to a statement. The final -1 is SQLITE_TRANSIENT, which makes SQLite copy the
+  /// bytes.
   private func bind(_ value: Value, to place: Int32, of statement: Handle) -> Int32 {
     switch value {
     case .integer(let number): library.bindInteger(statement, place, number)

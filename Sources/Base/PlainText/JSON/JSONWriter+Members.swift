@@ -41,7 +41,7 @@ extension JSONWriter {
     endObject()
   }
 
-  /// The text of an object. `write` writes its members.
+  /// Returns the text of an object. `write` writes its members.
   package static func object(capacity: Int, _ write: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: capacity)
     json.object(write)

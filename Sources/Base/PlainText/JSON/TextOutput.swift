@@ -1,7 +1,7 @@
 /// Writes text into memory that has room for it. An array checks its room and its ownership with
 /// each append, which costs more than a short text.
 struct TextOutput {
-  /// Most bytes of a decimal number: sign, 39 digits, and a point.
+  /// The maximum number of bytes in a decimal number: sign, 39 digits, and a point.
   static var decimalByteCountMax: Int { 41 }
 
   fileprivate var next: UnsafeMutablePointer<UInt8>
