@@ -6,20 +6,21 @@ import HybridTime
 /// does not. So the bound is a second wider from just before the jump. After it, all samples are
 /// dropped, and corrected time is slewed to the new ones.
 struct LeapSecond: Hashable, Sendable {
-  /// Size of the jump.
+  /// The size of the jump.
   static let jumpNanoseconds: Int64 = 1_000_000_000
-  /// Time before and after midnight in which sources may be on either side of the jump.
+  /// The time before and after midnight in which sources may be on either side of the jump.
   private static let marginNanoseconds: Int64 = 2_000_000_000
   /// From this time before midnight on, the leap second stays even if no sample announces it.
   private static let fixedNanoseconds: Int64 = 60_000_000_000
   private static let dayNanoseconds: Int64 = 86_400_000_000_000
 
-  /// Invariant: `insert` or `delete`.
+  /// Whether the leap second is inserted or deleted. No other value occurs.
   let kind: NTPPacket.Leap
-  /// The start of the next month in UTC, nanoseconds since 1970.
+  /// The start of the next month in UTC, in nanoseconds since 1970.
   let midnightNanoseconds: Int64
 
-  /// The leap second that an indicator announces at a corrected time; nil if it announces none.
+  /// Creates the leap second that an indicator announces at a corrected time. Returns nil if it
+  /// announces none.
   init?(_ kind: NTPPacket.Leap, announcedAt time: Int64) {
     let date = CivilTime(nanosecondsSince1970: time).date
     guard kind == .insert || kind == .delete,
@@ -30,18 +31,18 @@ struct LeapSecond: Hashable, Sendable {
     (self.kind, midnightNanoseconds) = (kind, midnight.partialValue)
   }
 
-  /// Whether true time may have jumped when it is at most `latest`.
+  /// Returns whether true time may have jumped when it is at most `latest`.
   func mayHaveBegun(latest: Int64) -> Bool {
     latest >= midnightNanoseconds - Self.marginNanoseconds
   }
 
-  /// Whether the sources have jumped when true time is at least `earliest`.
+  /// Returns whether the sources have jumped when true time is at least `earliest`.
   func isOver(earliest: Int64) -> Bool { earliest - Self.marginNanoseconds >= midnightNanoseconds }
 
-  /// Whether it is too late to withdraw the announcement.
+  /// Returns whether it is too late to withdraw the announcement.
   func isFixed(at time: Int64) -> Bool { time >= midnightNanoseconds - Self.fixedNanoseconds }
 
-  /// The indicator to pass on at a corrected time: only on the last day.
+  /// Returns the indicator to pass on at a corrected time: only on the last day.
   func indicator(at time: Int64) -> NTPPacket.Leap {
     (midnightNanoseconds - Self.dayNanoseconds..<midnightNanoseconds).contains(time) ? kind : .none
   }

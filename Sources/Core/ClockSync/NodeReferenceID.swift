@@ -3,17 +3,17 @@
 /// RFC 5905 §7.3 uses addresses for that, but nodes may share one. So the id is made of the node's
 /// data directory id. It begins with 253, so no client takes it for its own IPv4 address.
 package enum NodeReferenceID {
-  /// "SYNC", which all nodes of earlier versions send.
+  /// The reference id "SYNC", which all nodes of earlier versions send.
   private static let common: UInt32 = 0x5359_4e43
   private static let prefix: UInt32 = 253
 
-  /// The id of the node with this data directory.
+  /// Returns the id of the node with this data directory.
   package static func of(directoryID: UInt64) -> UInt32 {
     prefix << 24 | UInt32(truncatingIfNeeded: directoryID) & 0xff_ffff
   }
 
-  /// Whether a sample's time may have come from this node. `members`: the directory ids of this
-  /// node and its peers, whose time the peer protocol passes on without loops.
+  /// Returns whether a sample's time may have come from this node. `members` are the directory ids
+  /// of this node and its peers, whose time the peer protocol passes on without loops.
   ///
   /// Nodes of several clusters that follow each other raise their strata with every response, and
   /// stratum 16 means unsynchronized.

@@ -3,7 +3,7 @@ package import Bytes
 /// A leaf of the tree of outcomes. That tree has one for each record of a client but the plain
 /// payments that were applied, in the order of the log.
 package struct OutcomeLeaf: Hashable, Sendable {
-  /// Size of a leaf.
+  /// The size of a leaf.
   package static let byteCount = 8 + Digest256.byteCount
   fileprivate static let tag = Array("syncpay outcome 1".utf8)
 
@@ -12,7 +12,7 @@ package struct OutcomeLeaf: Hashable, Sendable {
   /// The hash of the record and its outcome. It discloses neither.
   package let digest: Digest256
 
-  /// The leaf of a record. `statement`: what the ledger did with it.
+  /// Creates the leaf of a record. `statement` says what the ledger did with it.
   package init(sequence: UInt64, record: borrowing RawSpan, statement: borrowing RawSpan) {
     var hasher = Digest256Hasher()
     hasher.update(Self.tag.span.bytes)
@@ -39,7 +39,7 @@ package struct OutcomeLeaf: Hashable, Sendable {
     }
   }
 
-  /// Its hash in the tree.
+  /// The leaf's hash in the tree.
   package var hash: Digest256 {
     var hasher = Digest256Hasher()
     withUnsafeBytes(of: MerkleHash.leafPrefix) { hasher.update($0) }
@@ -51,17 +51,18 @@ package struct OutcomeLeaf: Hashable, Sendable {
 
 /// Leaves that wait to be hashed together, which is several times as fast as one by one.
 package struct PendingOutcomeLeaves: Sendable {
-  /// Of each leaf: the tag without its first byte, the record, and the statement.
+  /// The bytes to hash for each leaf: the tag without its first byte, the record, and the outcome
+  /// statement.
   private var messages = ByteWriter()
   private var ends: [UInt32] = []
   private var sequences: [UInt64] = []
 
   package init() {}
 
-  /// Memory that they take, bytes; 0 if there are none.
+  /// The memory that the pending leaves take, in bytes.
   package var byteCount: Int { messages.count }
 
-  /// The same arguments as those of an ``OutcomeLeaf``.
+  /// Queues a leaf, from the same arguments that ``OutcomeLeaf`` takes.
   package mutating func add(
     sequence: UInt64, record: borrowing RawSpan, statement: borrowing RawSpan
   ) {
@@ -99,13 +100,12 @@ package struct OutcomeTreeHead: Hashable, Sendable {
 
   /// Number of leaves.
   package let size: UInt64
-  /// The root.
   package let root: Digest256
 
-  /// The head of a tree.
+  /// Creates the head of a tree.
   package init(_ tree: MerkleFrontier) { (size, root) = (tree.size, tree.root) }
 
-  /// The head among the extension lines of a checkpoint; nil if they have none.
+  /// Creates the head among the extension lines of a checkpoint. Returns nil if they have none.
   package init?(among lines: [String]) throws(EvidenceError) {
     let found = lines.map { $0.split(separator: " ", omittingEmptySubsequences: false) }
       .filter { $0.first == Self.word[...] }
@@ -116,7 +116,7 @@ package struct OutcomeTreeHead: Hashable, Sendable {
     (self.size, self.root) = (size, root)
   }
 
-  /// Its line in a checkpoint.
+  /// The tree head's line in a checkpoint.
   package var line: String { "\(Self.word) \(size) \(root.bytes.base64)" }
 }
 
@@ -126,11 +126,10 @@ package struct OutcomeProof: Hashable, Sendable {
   /// A leaf with its place in the tree.
   package struct Branch: Hashable, Sendable {
     let index: UInt64
-    /// The leaf.
     package let leaf: OutcomeLeaf
     let path: [Digest256]
 
-    /// A leaf at `index`, with its audit path.
+    /// Creates a leaf at `index`, with its audit path.
     package init(index: UInt64, leaf: OutcomeLeaf, path: [Digest256]) {
       (self.index, self.leaf, self.path) = (index, leaf, path)
     }
@@ -138,10 +137,10 @@ package struct OutcomeProof: Hashable, Sendable {
 
   /// The record's leaf; or else the last one before it and the first one after it, if they exist.
   package let branches: [Branch]
-  /// What the record's leaf covers besides the record; empty if there is no such leaf.
+  /// What the record's leaf covers besides the record, or empty if there is no such leaf.
   package let statement: [UInt8]
 
-  /// A proof from its parts.
+  /// Creates a proof from its parts.
   package init(branches: [Branch], statement: [UInt8]) {
     (self.branches, self.statement) = (branches, statement)
   }

@@ -13,7 +13,7 @@ package enum WitnessVerdict: Hashable, Sendable {
   /// The two signed checkpoints are certainly of different histories.
   case fork
 
-  /// Judges a request for `checkpoint`. `known`: the last one that the witness has cosigned.
+  /// Judges a request for `checkpoint`. `known` is the last one that the witness has cosigned.
   package init(_ request: ConsistencyFile, for checkpoint: Checkpoint, known: Checkpoint?) {
     let (oldSize, oldRoot) = (known?.size ?? 0, known?.root ?? MerkleHash.empty)
     let (size, root, path) = (checkpoint.size, checkpoint.root, request.path)

@@ -8,18 +8,17 @@ package struct WitnessedCheckpoints: Sendable {
 
   /// A checkpoint with the cosignatures that it has got.
   package struct Entry: Sendable {
-    /// The checkpoint.
     package let checkpoint: Checkpoint
-    /// With all signatures.
+    /// The signed note, with all its signatures.
     package fileprivate(set) var note: SignedNote
-    /// The keys that have cosigned it.
+    /// The keys that have cosigned the checkpoint.
     package fileprivate(set) var witnesses: Set<NoteKey> = []
   }
 
-  /// Ascending by size.
+  /// The cosigned checkpoints, sorted by size.
   package private(set) var entries: [Entry] = []
 
-  /// None.
+  /// Creates an empty set.
   package init() {}
 
   /// Reads ``description``. Keeps the valid cosignatures of `witnesses` under the checkpoints that
@@ -30,12 +29,13 @@ package struct WitnessedCheckpoints: Sendable {
     }
   }
 
-  /// The well-formed notes in a ``description``. No signature is checked.
+  /// Returns the well-formed notes in a ``description``. No signature is checked.
   package static func notes(in text: String) -> [SignedNote] {
     text.split(separator: head).prefix(countMax).compactMap { try? SignedNote(parsing: String($0)) }
   }
 
-  /// Whether a note has a valid cosignature of a witness, under all its lines or the first three.
+  /// Returns whether a note has a valid cosignature of a witness, under all its lines or the first
+  /// three.
   package static func hasCosigned(_ key: NoteKey, _ note: SignedNote) -> Bool {
     [note, note.plain].contains { (try? key.time(ofSignatureUnder: $0)) != nil }
   }

@@ -6,7 +6,8 @@ import SegmentLog
 enum FormatOneFrame {
   static let version: UInt16 = 1
 
-  /// The first bytes of a skippable frame of `byteCount` bytes: magic number, size, tag, version.
+  /// Returns the first bytes of a skippable frame of `byteCount` bytes: magic number, size, tag,
+  /// version.
   static func prefix(_ tag: String, byteCount: Int) -> [UInt8] {
     var writer = ByteWriter(capacity: 14)
     writer.integer(SegmentFormat.skippableMagic)
@@ -16,7 +17,7 @@ enum FormatOneFrame {
     return writer.bytes
   }
 
-  /// Whether the last 8 bytes of a header are the check of its bytes from the tag on.
+  /// Returns whether the last 8 bytes of a header are the check of its bytes from the tag on.
   static func isChecked(_ header: [UInt8]) -> Bool {
     let digest = Digest256Hasher.digest(header.span.bytes.extracting(8..<header.count - 8))
     return digest.bytes.prefix(8).elementsEqual(header.suffix(8))
@@ -51,7 +52,7 @@ struct FormatOneFileHeader {
 /// hash, and the records.
 struct FormatOneBatchHeader {
   static let byteCount = 212
-  /// Most bytes of a batch's uncompressed records.
+  /// The maximum number of bytes in a batch's uncompressed records.
   static let recordsByteCountMax = 1 << 20
   private static let hashOffset = 168
 
@@ -98,7 +99,7 @@ struct FormatOneBatchHeader {
     }
   }
 
-  /// The hash of a batch of format 1.
+  /// Returns the hash of a batch of format 1.
   static func hash(_ fields: BatchFields, records: [UInt8]) -> Digest256 {
     let header = beforeHash(fields, recordsByteCount: records.count)
     var hasher = Digest256Hasher()
@@ -107,7 +108,7 @@ struct FormatOneBatchHeader {
     return hasher.finalize()
   }
 
-  /// The header's bytes before its hash.
+  /// Returns the header's bytes before its hash.
   static func beforeHash(_ fields: BatchFields, recordsByteCount: Int) -> [UInt8] {
     var writer = ByteWriter(capacity: byteCount)
     func hybrid(_ time: HybridTimestamp) {
@@ -144,9 +145,9 @@ struct FormatOneBatchHeader {
 /// The footer of a sealed segment ("SPFT").
 enum FormatOneFooter {
   private static let fixedByteCount = 192
-  /// Length of an index section before its body: tag, length, head.
+  /// The length of an index section before its body: tag, length, head.
   private static let indexHeadByteCount = 64
-  /// Length of the check, the frame's length and the end tag.
+  /// The length of the check, the frame's length and the end tag.
   private static let endByteCount = 40
 
   /// Verifies every byte of a footer, and returns what it states about the log after its segment.
@@ -179,7 +180,7 @@ enum FormatOneFooter {
       ledgerDigest: frame.digest(at: 136))
   }
 
-  /// The root of the Merkle tree: the first hash of the section "STRE".
+  /// Returns the root of the Merkle tree: the first hash of the section "STRE".
   private static func root(_ frame: [UInt8], before end: Int) throws(Damage) -> Digest256 {
     var offset = fixedByteCount
     while offset + 8 + Digest256.byteCount <= end {
@@ -191,11 +192,11 @@ enum FormatOneFooter {
 }
 
 extension [UInt8] {
-  /// A little-endian integer. Precondition: its bytes are in the array.
+  /// Returns a little-endian integer. Precondition: its bytes are in the array.
   func integer<T: FixedWidthInteger & BitwiseCopyable>(at offset: Int) -> T {
     T(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: T.self))
   }
 
-  /// A digest. Precondition: its bytes are in the array.
+  /// Returns a digest. Precondition: its bytes are in the array.
   func digest(at offset: Int) -> Digest256 { Digest256(at: offset, in: span.bytes) }
 }

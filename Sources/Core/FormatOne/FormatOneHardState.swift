@@ -3,7 +3,7 @@ package import SegmentLog
 
 /// The hard state of a node that wrote format 1: version 2 of the file `hardstate`.
 package struct FormatOneHardState: Hashable, Sendable {
-  /// Length of the file's four blocks.
+  /// The length of the file's four blocks.
   package static let byteCountMax = 4 * blockByteCount
   private static let blockByteCount = 4096
   private static let checkOffset = 480
@@ -14,7 +14,7 @@ package struct FormatOneHardState: Hashable, Sendable {
   package let state: HardState
   private let counter: UInt64
 
-  /// Reads the valid block with the greatest counter; nil if no block is valid.
+  /// Reads the valid block with the greatest counter. Returns nil if no block is valid.
   package init?(file: [UInt8]) {
     let copies = (0..<4).compactMap { block in
       let bytes = file.dropFirst(block * Self.blockByteCount)

@@ -3,7 +3,7 @@ package import SegmentLog
 
 /// What is wrong with a segment of format 1, and where.
 package struct FormatOneError: Error, Hashable, Sendable {
-  /// Offset of the frame in its file.
+  /// The offset of the frame in its file.
   package let offset: Int
   /// The index of the batch that is expected there.
   package let index: LogIndex
@@ -21,17 +21,17 @@ package struct FormatOneError: Error, Hashable, Sendable {
 package struct FormatOneReader: ~Copyable {
   /// How a segment ends.
   package enum End: Hashable, Sendable {
-    /// With a whole batch.
+    /// The segment ends with a complete batch.
     case whole
-    /// With a footer, which states this about the log of format 1.
+    /// The segment ends with a footer, which states this about the log of format 1.
     case sealed(LogCheckpoint)
-    /// With the bytes of an interrupted write.
+    /// The segment ends with the bytes of an interrupted write.
     case torn(byteCount: Int)
   }
 
-  /// The log's cluster; nil before the first whole file header.
+  /// The log's cluster, or nil before the first whole file header.
   package private(set) var cluster: ClusterID?
-  /// How the current segment ends; nil until ``next()`` has returned nil.
+  /// How the current segment ends, or nil until ``next()`` has returned nil.
   package private(set) var end: End? = .whole
   private var builder: BatchBuilder
   private var decompressor = FrameDecompressor()
@@ -71,7 +71,7 @@ package struct FormatOneReader: ~Copyable {
     }
   }
 
-  /// The next batch of the current segment, converted; nil at the segment's end.
+  /// Returns the next batch of the current segment, converted, or nil at the segment's end.
   package mutating func next() throws(FormatOneError) -> Batch? {
     guard end == nil, let cluster else { return nil }
     do throws(Damage) {

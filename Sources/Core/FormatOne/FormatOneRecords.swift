@@ -5,15 +5,15 @@ import HybridTime
 /// Converts records between format 1 and format 2, in both directions.
 ///
 /// A record of format 1 begins with a u16, the length of its kind and body, and then has the kind.
-/// The bodies are the same in both formats, except that in format 2 each member of a change of
-/// members ends with the length of its public key. Format 1 has no keys, so that length is 0.
+/// The bodies are the same in both formats, except that in format 2 each member of a membership
+/// change ends with the length of its public key. Format 1 has no keys, so that length is 0.
 package enum FormatOneRecords {
-  /// Bytes before the body: length and kind.
+  /// The number of bytes before the body: length and kind.
   private static let headerByteCount = 3
-  /// Most bytes of a record, including its header.
+  /// The maximum number of bytes in a record, including its header.
   private static let byteCountMax = 4096
 
-  /// The same records in format 2; nil if the bytes are not records of format 1.
+  /// Returns the same records in format 2, or nil if the bytes are not records of format 1.
   package static func converted(_ records: [UInt8]) -> [UInt8]? {
     let span = records.span.bytes
     var reader = ByteReader(span)
@@ -37,8 +37,8 @@ package enum FormatOneRecords {
     return writer.bytes
   }
 
-  /// The records of format 1 from which these were converted, and the offset after each; nil if
-  /// there are none.
+  /// Returns the records of format 1 from which these were converted, and the offset after each, or
+  /// nil if there are none.
   package static func original(_ records: [UInt8]) -> (bytes: [UInt8], ends: [Int])? {
     let span = records.span.bytes
     var cursor = RecordCursor(span)
@@ -62,22 +62,22 @@ package enum FormatOneRecords {
     return (writer.bytes, ends)
   }
 
-  /// Whether a kind is an operation other than the plain payment. Format 1 has none.
+  /// Returns whether a kind is an operation other than the plain payment. Format 1 has none.
   private static func isOperation(_ kind: UInt8) -> Bool {
     EventKind(rawValue: kind).map { $0.featureLevel >= FeatureLevel.accounts } ?? false
   }
 
-  /// Copies the body of a change of members, and adds or removes the empty key of each member.
+  /// Copies the body of a membership change, and adds or removes the empty key of each member.
   private static func members(_ body: [UInt8], addsKeys: Bool) throws(DecodeError) -> [UInt8] {
     let span = body.span.bytes
     var reader = ByteReader(span)
     _ = try Stamp(from: &reader, in: span)
-    // Voters, outgoing voters and learners.
+    // Copy the three lists: voters, outgoing voters and learners.
     for _ in 0..<3 { _ = try reader.skip(2 * Int(try reader.integer(UInt8.self, in: span))) }
     let count = try reader.integer(UInt8.self, in: span)
     var result = Array(body[..<reader.offset])
     for _ in 0..<count {
-      // Number, two addresses, directory id.
+      // Each member has its number, two addresses and a directory id.
       let start = try reader.skip(2).lowerBound
       for _ in 0..<2 { _ = try reader.skip(Int(try reader.integer(UInt8.self, in: span))) }
       result += body[start..<(try reader.skip(8).upperBound)]

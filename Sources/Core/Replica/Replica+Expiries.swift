@@ -7,8 +7,8 @@ import SegmentLog
 
 /// The leader logs the expiries of holds. The ledger decides whether each takes effect.
 extension Replica {
-  /// Most expiries in a batch. One such batch is under way at a time, so payments pass between
-  /// them.
+  /// The maximum number of expiries in a batch. One such batch is under way at a time, so payments
+  /// pass between them.
   static var expiryCountMax: Int { 1024 }
 
   /// On the leader: proposes expiries for the holds whose time is certainly over.

@@ -2,19 +2,20 @@ import Bytes
 import Raft
 import SegmentLog
 
-/// When a node with an empty log helps to begin a new ledger.
+/// The condition under which a node with an empty log helps to begin a new ledger.
 package enum Founding: Hashable, Sendable {
-  /// Never. It does not vote either, because it may have lost votes.
+  /// The node never begins a ledger. It does not vote either, because it may have lost its earlier
+  /// votes.
   case never
-  /// After it has tried every other member, if none has a ledger.
+  /// The node first tries to reach every other member, and proceeds if none has a ledger.
   case afterTries
-  /// Without any check, for callers that report no connections.
+  /// The node proceeds without any check. This is for callers that report no connections.
   case atOnce
 }
 
 /// The result of an attempt to connect to a member.
 package enum ConnectionAttempt: Hashable, Sendable {
-  /// No connection came about.
+  /// No connection could be established.
   case failed
   /// A node of this cluster runs at its address and may have a ledger: it is starting, or it has
   /// another number.
@@ -27,13 +28,13 @@ package enum ConnectionAttempt: Hashable, Sendable {
 
 /// What a node with an empty log knows of the other members.
 struct BootstrapGate {
-  /// Ticks after the start in which failed attempts do not count: the nodes of a cluster seldom
-  /// start at the same moment.
+  /// The number of ticks after the start in which failed attempts do not count: the nodes of a
+  /// cluster seldom start at the same moment.
   static let graceTicks = 200
-  /// Ticks that a connected member has to report its ledger.
+  /// The number of ticks that a connected member has to report its ledger.
   static let reportTicks = 20
 
-  /// The tick from which on each member counts as tried.
+  /// For each member, the tick after which this node no longer waits for it.
   var triedFrom: [NodeID: Int] = [:]
   /// The tick from which on failed attempts count, if that is later than ``graceTicks``.
   var failsFrom: [NodeID: Int] = [:]
@@ -48,7 +49,7 @@ extension Replica {
     raft.last.index == .zero && !configuration.raft.initial.voters.isEmpty
   }
 
-  /// Whether only a ledger from another node can end the wait of this one.
+  /// Whether this node may not begin a ledger, and must wait to receive one from another node.
   package var isBarredFromFounding: Bool { isEmptyFounder && configuration.founding == .never }
 
   mutating func take(
@@ -75,7 +76,8 @@ extension Replica {
   mutating func noteFounding(_ peer: NodeID, isUp: Bool, into effects: inout [ReplicaEffect]) {
     founding.triedFrom[peer] = isUp ? tick + BootstrapGate.reportTicks : nil
     reviewFounding()
-    // A greeting shows a ledger by its last change of members. A converted log may have none.
+    // A greeting reveals a ledger through its last membership change, which a log converted from
+    // format 1 may lack.
     guard isUp, state.last.index > .zero, membersSequence == .zero else { return }
     effects.append(.send(.digest(index: state.last.index, state.ledgerDigest), to: peer))
   }

@@ -12,7 +12,8 @@ extension Replica {
   /// The level of the log at the last applied batch. No later leader's log has a lower one.
   var appliedLevel: Int64 { state.cluster.policy[.featureLevel] }
 
-  /// The level of the log after the batch at `index`, which must not be before the applied one.
+  /// Returns the level of the log after the batch at `index`, which must not be before the applied
+  /// one.
   func logLevel(through index: LogIndex) -> Int64 {
     max(appliedLevel, levels.raised(through: index))
   }
@@ -20,8 +21,8 @@ extension Replica {
   /// The level at the end of the log, committed or not.
   var logLevel: Int64 { logLevel(through: raft.last.index) }
 
-  /// The level of a node: this one, a connected peer, or one that was just refused for its level.
-  /// Nil for all others.
+  /// Returns the level of a node: this one, a connected peer, or one that was just refused for its
+  /// level. Returns nil for all others.
   package func featureLevel(of node: NodeID) -> Int64? {
     node == id ? configuration.features.level : levels.level(of: node, tick: tick)
   }
@@ -39,7 +40,7 @@ extension Replica {
     note(identity.history, of: peer)
   }
 
-  /// A batch was appended to the log.
+  /// Records the feature level of a batch that was appended to the log, if it sets one.
   mutating func noteLevel(of batch: Batch) {
     if let level = batch.raisedLevel { levels.append(raise: level, at: batch.index) }
     // A node that joins later receives the first batch when it is committed.
@@ -50,16 +51,16 @@ extension Replica {
 // MARK: - Raising the level
 
 extension Replica {
-  /// The level that a request needs. A request to raise the level that names none asks for the
-  /// highest level of any member, so it fails while an upgrade is incomplete.
+  /// Returns the level that a request needs. A request to raise the level that names none asks for
+  /// the highest level of any member, so it fails while an upgrade is incomplete.
   func neededLevel(for request: OperatorRequest) -> Int64 {
     guard case .raiseLevel(nil) = request else { return request.featureLevel }
     return raft.membership.members.compactMap { featureLevel(of: $0) }
       .reduce(configuration.features.level, max)
   }
 
-  /// The result of a request that must not be passed to the leader, because this node or the leader
-  /// would not understand it; nil if it may be passed on.
+  /// Returns the result of a request that must not be passed to the leader, because this node or
+  /// the leader would not understand it, or nil if it may be passed on.
   func resultWithoutLeader(_ request: OperatorRequest, leader: NodeID) -> OperatorResult? {
     var needed = neededLevel(for: request)
     guard needed > appliedLevel else { return request.isRaise ? .done(state.last.index) : nil }
@@ -70,7 +71,7 @@ extension Replica {
     return levels.connected[leader] == nil ? .refused(.noLeader) : nil
   }
 
-  /// The first of these nodes that is known to have a lower level than `needed`.
+  /// Returns the first of these nodes that is known to have a lower level than `needed`.
   func shortfall(of nodes: [NodeID], below needed: Int64) -> LevelShortfall? {
     for node in nodes {
       guard let level = featureLevel(of: node), level < needed else { continue }
@@ -79,7 +80,7 @@ extension Replica {
     return nil
   }
 
-  /// On the leader: why the log's level cannot be raised to `needed` now; nil if it can.
+  /// On the leader: why the log's level cannot be raised to `needed` now. Returns nil if it can.
   ///
   /// HAZARD: a member may stop just after this check and return with an earlier version. Its peers
   /// then refuse it until it is upgraded again.
@@ -110,7 +111,7 @@ extension Replica {
   }
 
   /// On the leader of a new cluster: writes the level that all members have, once all have
-  /// answered. A member that was upgraded meanwhile counts with its earlier level.
+  /// responded. A member that was upgraded meanwhile counts with its earlier level.
   mutating func writeFirstLevel(reading: ClockReading, into effects: inout [ReplicaEffect]) {
     guard levels.isFounding else { return }
     let level = min(configuration.features.level, levels.lowestAnnounced)
@@ -121,8 +122,8 @@ extension Replica {
     raise(to: level, reading: reading, into: &effects)
   }
 
-  /// Whether the log may hold an event that this node proposes by itself. Such an event never
-  /// raises the level: it waits, and the node reports that once.
+  /// Returns whether the log may hold an event that this node proposes by itself. Such an event
+  /// never raises the level: it waits, and the node reports that once.
   mutating func mayLogOwn(_ event: some EventContent, into effects: inout [ReplicaEffect]) -> Bool {
     let needed = event.featureLevel
     guard needed > appliedLevel else { return true }
@@ -143,7 +144,7 @@ extension Replica {
 // MARK: - Clients' records
 
 extension Replica {
-  /// The level that a client's stamped records need; nil if the log has it.
+  /// Returns the level that a client's timestamped records need, or nil if the log has it.
   func missingLevel(for records: [UInt8]) -> Int64? {
     // A node makes no record above its own level.
     guard appliedLevel < configuration.features.level,
@@ -173,12 +174,12 @@ extension Replica {
     }
     refuse(held.remove { $0.tick <= limit }, because: .noLeader, into: &effects)
     guard tick >= held.askTick, let needed = held.lowestLevel else { return }
-    // The request or its answer may be lost.
+    // The request or its response may be lost.
     held.askTick = tick + configuration.resendTicks
     administer(.raiseLevel(to: needed), for: .held(level: needed), reading: reading, into: &effects)
   }
 
-  /// Ticks after which a leader that was not ready is asked for a level again.
+  /// The number of ticks after which a leader that was not ready is asked for a level again.
   private static var askAgainTicks: Int { 5 }
 
   /// Processes the result of the request for the level that held records need.
@@ -208,8 +209,8 @@ extension Replica {
 // MARK: - A leader's batches
 
 extension Replica {
-  /// Why a batch with sound records cannot follow a log of this level; nil if it can. `stated`: the
-  /// level that its records need.
+  /// Returns why a batch with sound records cannot follow a log of this level, or nil if it can.
+  /// `stated` is the level that its records need.
   func levelFault(of batch: Batch, stated: Int64, after level: Int64) -> String? {
     let needed = configuration.features.level(of: batch.records, stated: stated)
     guard needed <= level else { return "needs feature level \(needed) in a log of level \(level)" }

@@ -14,22 +14,23 @@ package struct StateError: Error, Sendable, CustomStringConvertible {
 package struct StateList: Hashable, Sendable {
   /// Files are hashed and stored in parts of this length.
   package static let partByteCount: Int = 32 << 20
-  /// Enough for 400,000 segments.
+  /// The maximum size of an encoded list, which is enough for 400,000 segments.
   package static let byteCountMax: Int = 64 << 20
   private static let heading: String = "syncpay-state 1"
 
   /// A file of a data directory.
   package struct File: Hashable, Sendable {
     package let name: String
-    /// The folder of the data directory that has it.
+    /// The folder of the data directory that has the file.
     package let folder: String
-    /// The numbers in its name: the batch of a snapshot, or else its first and last event.
+    /// The numbers in the file's name: the batch of a snapshot, or else its first and last event.
     package let numbers: [UInt64]
     package var byteCount: Int = 0
     /// The SHA-256 of each part.
     package var digests: [Digest256] = []
 
-    /// Nil for any other name, also for one that could lead out of the folder.
+    /// Parses the name of a state file. Returns nil for any other name, including one that could
+    /// lead out of the folder.
     package init?(name: String) {
       let words: [Substring] = name.split(separator: ".", omittingEmptySubsequences: false)
       let digits: [Substring] = words[0].split(separator: "-", omittingEmptySubsequences: false)
@@ -40,16 +41,16 @@ package struct StateList: Hashable, Sendable {
     }
 
     package var isSnapshot: Bool { folder == "snapshots" }
-    /// Its path in a data directory.
+    /// The file's path in a data directory.
     package var path: String { "\(folder)/\(name)" }
 
-    /// The bytes of a part.
+    /// Returns the bytes of a part.
     package func range(ofPart part: Int) -> Range<Int> {
       let start: Int = part * partByteCount
       return start..<start + min(partByteCount, byteCount - start)
     }
 
-    /// Takes the length and the hashes of a file.
+    /// Computes the length and the hashes of a file.
     package mutating func hash(_ file: some LogFile) throws(FileError) {
       byteCount = Int(try file.size())
       let partCount: Int = (byteCount + partByteCount - 1) / partByteCount
@@ -63,7 +64,7 @@ package struct StateList: Hashable, Sendable {
       }
     }
 
-    /// Whether a data directory has it with these hashes.
+    /// Returns whether a data directory has the file with these hashes.
     package func isIntact(in directory: String, _ files: some LogFileSystem) -> Bool {
       var found: File = self
       return (try? found.hash(files.open("\(directory)/\(path)", .read))) != nil && found == self
@@ -143,7 +144,8 @@ package struct StateList: Hashable, Sendable {
     signatures.map { "signature \($0.hexadecimal)\n" }.joined()
   }
 
-  /// What the node signs. No note and no cosigned message has a zero byte.
+  /// The bytes that the node signs. They contain a zero byte, so they cannot be mistaken for a
+  /// signed note or a cosigned message.
   package var message: [UInt8] {
     let bytes: [UInt8] = Array(unsigned.utf8)
     return Array("syncpay-state\0".utf8) + Digest256Hasher.digest(bytes.span.bytes).bytes

@@ -2,11 +2,11 @@ package import LedgerRecords
 
 /// An account as it is after some event.
 package struct AccountState: Hashable, Sendable, BitwiseCopyable {
-  /// The sums of its entries.
+  /// The sums of the account's entries.
   package internal(set) var sums = AccountSums()
-  /// Its limits and its status.
+  /// The account's limits and its status.
   package internal(set) var terms = AccountTerms()
-  /// Number of open holds from or to it. A hold may reserve nothing.
+  /// Number of open holds from or to the account. A hold may reserve nothing.
   package internal(set) var openHoldCount: UInt32 = 0
   /// The spending limit with what has been spent, or nil if the account has no limit.
   package internal(set) var allowance: Allowance?
@@ -21,15 +21,15 @@ package struct AccountState: Hashable, Sendable, BitwiseCopyable {
     }
   }
 
-  /// Whether `amount` may leave. `needsFunds`: the rule of the cluster forbids overdrafts. Nothing
-  /// is always allowed, also beyond the limit.
+  /// Returns whether `amount` may leave the account. `needsFunds` says that the cluster's rule
+  /// forbids overdrafts. An amount of zero is always allowed, even below the floor.
   @inline(__always)
   func floorAllows(_ amount: Int128, needsFunds: Bool) -> Bool {
     guard let lowest = terms.lowest(needsFunds: needsFunds) else { return true }
     return sums.available &- amount >= lowest || amount == 0
   }
 
-  /// Whether `amount` may arrive.
+  /// Returns whether `amount` may arrive.
   @inline(__always)
   func ceilingAllows(_ amount: Int128) -> Bool {
     guard let ceiling = terms.ceiling else { return true }

@@ -4,21 +4,21 @@ import HybridTime
 
 /// What would happen to an operation if it were logged now.
 package struct DryRunOutcome: Sendable {
-  /// What the log says of its id. An id of an earlier operation of the dry run, with other
-  /// contents, is a conflict too. The other fields mean something only if the id is new.
+  /// What the log says of the operation's id. An id of an earlier operation of the dry run, with
+  /// other contents, is a conflict too. The other fields mean something only if the id is new.
   package let known: Precheck
-  /// Nil if it would be applied.
+  /// Why the operation would be rejected, or nil if it would be applied.
   package fileprivate(set) var rejection: Rejection?
-  /// The entries that it would make.
+  /// The entries that the operation would make.
   package fileprivate(set) var entries: [NamedEntry] = []
-  /// The names of the accounts whose limits were not checked, ascending.
+  /// The names of the accounts whose limits were not checked, in ascending order.
   package fileprivate(set) var unchecked: [[UInt8]] = []
-  /// Whether it repeats an earlier operation of the dry run.
+  /// Whether the operation repeats an earlier operation of the dry run.
   package fileprivate(set) var isRepetition = false
 }
 
 /// A dry run. It applies the records of operations to a ledger with a copy of what they can touch.
-/// So any thread can run it while the ledger goes on, however many steps it has.
+/// So any thread can run it while the ledger continues, however many steps it has.
 package struct DryRunLedger: ~Copyable, Sendable {
   private let plan: DryRunPlan
   /// What the log says of the id of each operation.
@@ -27,12 +27,13 @@ package struct DryRunLedger: ~Copyable, Sendable {
   private var overlay = Overlay()
   /// The ids that several operations have.
   private var repeated: Set<TransactionID> = []
-  /// The outcomes of the first operations with these ids.
+  /// The outcome of the first operation with each repeated id.
   private var firsts: [EventSequence: DryRunOutcome] = [:]
   /// The position of the next operation.
   private var place = 0
 
-  /// Reads files. `checkedPrefixes`: of the accounts whose limits are checked; nil for all.
+  /// Builds the dry run's ledger, which reads files. Limits are checked only for accounts with one
+  /// of `checkedPrefixes`, or for all if that is nil.
   package init(
     _ plan: DryRunPlan, _ excerpt: LedgerExcerpt, checkedPrefixes: [[UInt8]]? = nil
   ) throws(TransactionHistoryError) {
@@ -89,7 +90,7 @@ extension LedgerState {
     }
     beginBatch()
     let outcome = settle(0, in: records, &overlay, &accumulator)
-    // There is no log from which a refund could read it.
+    // A dry run has no log from which a later refund could read this payment.
     if outcome.code == .applied, let payment = payment(of: decoded[0], in: records) {
       originals[decoded[0].key] = Original(sequence: sequence, payment: payment)
     }

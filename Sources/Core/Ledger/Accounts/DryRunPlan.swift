@@ -1,9 +1,11 @@
 package import LedgerRecords
 import Bytes
 
-/// What a dry run needs of the ledger. It is made beside the ledger, which then only copies.
+/// Lists the accounts and operations that a dry run needs. It is prepared on another thread, so the
+/// ledger only has to copy them.
 package struct DryRunPlan: Sendable {
-  /// Most steps that the originals of one dry run have together: a full list of full groups.
+  /// The maximum number of steps that the originals of one dry run have together: a full list of
+  /// full groups.
   package static let stepCountMax = SubmittedRecords.countMax * GroupOperation.memberCountMax
 
   let operations: [ClientOperation]
@@ -15,7 +17,7 @@ package struct DryRunPlan: Sendable {
   private var names: Set<AccountKey>
   private var numbers: [Int] = []
 
-  /// A plan without originals.
+  /// Creates a plan without originals.
   package init(_ operations: [ClientOperation]) {
     self.operations = operations
     fingerprints = operations.map(\.fingerprint)
@@ -41,7 +43,7 @@ package struct DryRunPlan: Sendable {
     return true
   }
 
-  /// Number of the ids and accounts that the ledger looks up for it.
+  /// The number of the ids and accounts that the ledger looks up for the plan.
   package var lookupCount: Int { operations.count + names.count + numbers.count }
 
   /// Copies what the operations can touch, as it is now. Spending limits follow `now`, which is
@@ -73,11 +75,11 @@ package struct DryRunPlan: Sendable {
 package struct LedgerExcerpt: Sendable {
   typealias Account = (number: Int, key: AccountKey, state: AccountState)
 
-  /// One may occur twice.
+  /// The copied accounts, which may contain duplicates.
   let accounts: [Account]
-  /// For each operation.
+  /// The result of looking up each operation's id.
   let ids: [FromMemory<Precheck>]
-  /// Nil if there are no originals.
+  /// The steps of the referenced operations, or nil if none are referenced.
   let steps: StepArchive?
   let currencies: CurrencyList
   let turnovers: [Currency: Int128]
@@ -89,8 +91,8 @@ package struct LedgerExcerpt: Sendable {
 }
 
 extension LedgerState {
-  /// A ledger with only the accounts of an excerpt, and with the steps of these events, which
-  /// ascend. Reads files.
+  /// Creates a ledger with only the accounts of an excerpt, and with the steps of these events,
+  /// which must be in ascending order. Reads files.
   init(_ excerpt: LedgerExcerpt, stepsOf events: [EventSequence]) throws(TransactionHistoryError) {
     self.init(seed: excerpt.seed)
     (cluster, batchTime, lastSequence) = (excerpt.cluster, excerpt.time, excerpt.lastSequence)

@@ -3,21 +3,21 @@ import Bytes
 
 /// The accounts of one currency with a prefix, and what their entries add up to.
 package struct AccountTotal: Hashable, Sendable {
-  /// The currency.
   package let currency: Currency
-  /// Number of accounts.
+  /// The number of accounts.
   package fileprivate(set) var accountCount = 0
-  /// The sums of all.
+  /// The combined sums of these accounts.
   package fileprivate(set) var sums = AccountSums()
 }
 
 /// A name that continues a prefix up to the next `/`, or to its end.
 package struct AccountBranch: Hashable, Sendable {
-  /// With the prefix.
+  /// The branch's full name, including the prefix.
   package let name: [UInt8]
-  /// Whether it stands for the accounts with exactly this name, and not for all that begin with it.
+  /// Whether the branch stands for the accounts with exactly this name, and not for all that begin
+  /// with it.
   package let isAccount: Bool
-  /// By currency.
+  /// The branch's totals, one for each currency.
   package fileprivate(set) var totals: [AccountTotal] = []
 
   init(_ account: some Collection<UInt8>, prefixCount: Int) {
@@ -39,9 +39,9 @@ package struct AccountBranch: Hashable, Sendable {
   }
 }
 
-/// Reading accounts.
+/// These methods read accounts.
 extension LedgerState {
-  /// The state of an account; nil if it does not exist.
+  /// Returns the state of an account, or nil if it does not exist.
   package func state(of key: AccountKey) -> AccountState? {
     accounts.find(key.name, key.currency).map { shownState($0) }
   }
@@ -53,7 +53,7 @@ extension LedgerState {
     return state
   }
 
-  /// An entry with the accounts of its step; nil if only its record names them.
+  /// Returns an entry with the accounts of its step, or nil if only its record names them.
   package func named(_ entry: Entry) -> NamedEntry? {
     guard let step = entry.step, max(step.sender, step.receiver) < accounts.count else {
       return nil
@@ -62,13 +62,13 @@ extension LedgerState {
       entry, sender: accounts.key(step.sender), receiver: accounts.key(step.receiver))
   }
 
-  /// The currencies in which an account with this name exists, ascending.
+  /// Returns the currencies in which an account with this name exists, in ascending order.
   package func currencies(of name: [UInt8]) -> [Currency] {
     currencies.filter { accounts.find(name, $0) != nil }
   }
 
-  /// Up to `limit` accounts with one of the prefixes that follow `cursor`, ascending, that pass the
-  /// filter. `next` is the cursor for the rest; nil at the end.
+  /// Returns up to `limit` accounts with one of the prefixes that follow `cursor`, in ascending
+  /// order, that pass the filter. `next` is the cursor for the rest, or nil at the end.
   ///
   /// Looks at `visitedCountMax` accounts at most, so a page may be short. Precondition: the
   /// prefixes ascend, and none begins another. See ``arrangeAccounts(atMost:)``.
@@ -99,7 +99,7 @@ extension LedgerState {
     return (page, next)
   }
 
-  /// The totals of the accounts with one of the prefixes, by currency. Reads all accounts.
+  /// Returns the totals of the accounts with one of the prefixes, by currency. Reads all accounts.
   package func totals(prefixes: [[UInt8]] = [[]]) -> [AccountTotal] {
     var totals = currencies.map { AccountTotal(currency: $0) }
     for number in 0..<accounts.count {
@@ -114,8 +114,8 @@ extension LedgerState {
     return totals.filter { $0.accountCount > 0 }
   }
 
-  /// Up to `limit` branches of `prefix` that follow `cursor`, ascending. `next` is the cursor for
-  /// the rest; nil at the end. Reads all accounts if the branches have many.
+  /// Returns up to `limit` branches of `prefix` that follow `cursor`, in ascending order. `next` is
+  /// the cursor for the rest, or nil at the end. Reads all accounts if the branches have many.
   ///
   /// Only accounts with one of `allowed` count. Precondition: these begin with `prefix`, ascend,
   /// and none begins another. See ``arrangeAccounts(atMost:)``.
@@ -166,7 +166,7 @@ extension LedgerState {
       }
     }
     guard visitedCount > visitedCountMax else { return (branches, next) }
-    // In the order of memory, which is many times faster than that of the names.
+    // Visit the accounts in memory order, which is many times faster than name order.
     branches = empty
     for number in 0..<accounts.count
     where allowed.contains(where: { accounts.name(number).starts(with: $0) }) {

@@ -2,11 +2,12 @@ import PlainText
 
 /// Finding the account that a mistyped name means.
 extension LedgerState {
-  /// Most names, or parts of names, that are compared with each part of a name.
+  /// The maximum number of names, or parts of names, that are compared with each part of a name.
   private static var comparedCountMax: Int { 256 }
 
-  /// The name of an account that differs little from `name`; nil if none was found. It corrects one
-  /// part between slashes after the other, and looks only at neighbours in the order of names.
+  /// Returns the name of an account that differs little from `name`, or nil if none was found. It
+  /// corrects one part between slashes after the other, and looks only at neighbours in the order
+  /// of names.
   ///
   /// Only accounts with one of `allowed` count. See ``arrangeAccounts(atMost:)``.
   package mutating func nearestName(to name: [UInt8], within allowed: [[UInt8]]) -> [UInt8]? {
@@ -20,7 +21,7 @@ extension LedgerState {
     while !rest.isEmpty {
       let part = rest[..<(rest.firstIndex(of: UInt8(ascii: "/")).map { $0 + 1 } ?? rest.endIndex)]
       rest = rest.dropFirst(part.count)
-      // Those that share the longest beginning with it come first.
+      // Compare first with the names that share the longest prefix with this part.
       var candidates: [[UInt8]] = []
       for count in (0...part.count).reversed() where candidates.count < Self.comparedCountMax {
         for next in parts(after: found, beginning: part.prefix(count), within: allowed)
@@ -35,7 +36,8 @@ extension LedgerState {
     return found != name && distance(found, name) <= max(2, name.count / 5) ? found : nil
   }
 
-  /// The parts with a beginning that follow `prefix` in names, each with its slash if it has one.
+  /// Returns the parts with a beginning that follow `prefix` in names, each with its slash if it
+  /// has one.
   private func parts(
     after prefix: [UInt8], beginning: ArraySlice<UInt8>, within allowed: [[UInt8]]
   ) -> [[UInt8]] {

@@ -9,7 +9,7 @@ package struct PaymentForecast: ~Copyable {
   private var ledger: LedgerState
   private var overlay: Overlay = Overlay()
 
-  /// A forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`.
+  /// Creates a forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`.
   package init(opensAccounts: Bool, allowsOverdrafts: Bool, seed: UInt64) {
     ledger = LedgerState(seed: seed)
     ledger.cluster.setPolicy(.accountsOpen, to: opensAccounts ? 1 : 0, at: .zero)

@@ -4,18 +4,19 @@ package import Bytes
 /// An account, or the steps of one event, before and after a segment. Each opening must equal the
 /// closing in the last segment before that has the key (<doc:SegmentClaims>).
 package struct ChainedFact: Sendable {
-  /// Equal in all segments.
+  /// Identifies the account or event, in the same way in all segments.
   package let key: [UInt8]
-  /// Empty if it was absent.
+  /// The value before the segment, or empty if it did not exist.
   package let opening: [UInt8]
-  /// Empty if it is absent.
+  /// The value after the segment, or empty if it does not exist.
   package let closing: [UInt8]
 
   /// A hash of the key, equal in all processes.
   package var hash: UInt64 { HashMixer.hash(0..<key.count, in: key.span.bytes, seed: 0) }
 }
 
-/// What the joins need of a ledger that was made from claims, after its segment.
+/// Reports the state that a ledger built from claims has used and left, so that the claims of all
+/// segments can be checked against each other.
 extension LedgerState {
   /// The head before the segment.
   package var openingHead: LedgerHead? { used?.head }

@@ -4,7 +4,8 @@ import Bytes
 /// The claim that no event before a certain one has a transaction id: 24 bytes.
 package struct IDNovelty: BitwiseCopyable, Sendable {
   private let high, low: UInt64
-  /// The event from bit 2 on; in bit 1 whether the id is a text; in bit 0 whether the event has it.
+  /// A bit field. Bits 2 and up have the event, bit 1 says whether the id is a text, and bit 0
+  /// whether that event records the id.
   private let packed: UInt64
 
   init(_ key: TransactionKey, at event: EventSequence, isRecorded: Bool) {
@@ -16,11 +17,11 @@ package struct IDNovelty: BitwiseCopyable, Sendable {
   private var event: UInt64 { packed >> 2 }
   private var isRecorded: Bool { packed & 1 != 0 }
 
-  /// A hash of the id.
+  /// Returns a hash of the id.
   package func hash(seed: UInt64) -> UInt64 { key.position(seed: seed) }
 
-  /// Whether no id is recorded twice, or before an event that takes it for absent. Precondition:
-  /// there are fewer than 2^32 claims.
+  /// Returns whether no id is recorded twice, or before an event that takes it for absent.
+  /// Precondition: there are fewer than 2^32 claims.
   package static func areConsistent(_ claims: [IDNovelty], seed: UInt64) -> Bool {
     // A slot has the upper half of a hash, and a position in `claims` plus one. Zero is free.
     var slots = FlatStorage<UInt64>(repeating: 0, count: 2 * claims.count + 1)

@@ -3,13 +3,13 @@ package import Bytes
 
 /// What a segment says of a transaction id.
 package enum IDRole: UInt64, Sendable {
-  /// The segment has its first record.
+  /// This segment has the id's first record.
   case new
-  /// An earlier segment has that record.
+  /// An earlier segment has the id's first record.
   case known
-  /// The same, and the segment has used what the record states of a payment.
+  /// An earlier segment has the id's first record, and this one has refunded that payment.
   case refunded
-  /// No earlier segment has it.
+  /// No earlier segment has the id.
   case absent
 }
 
@@ -25,20 +25,20 @@ package struct IDRow: Sendable {
 
   fileprivate let entry: TransactionEntry
   fileprivate let payment: StatedPayment
-  /// What is stated.
+  /// What the segment claims about the id.
   package let role: IDRole
   /// The first event of the segment that needed the id.
   fileprivate let usedAt: EventSequence
 
-  /// The event with the id's first record; zero if it is absent.
+  /// The event with the id's first record, or zero if it is absent.
   package var recordedAt: EventSequence { entry.sequence }
 
-  /// The part of a new or an absent id that must agree with all others.
+  /// For a new or absent id, the claim that must be consistent with those of all other segments.
   package var novelty: IDNovelty {
     IDNovelty(entry.key, at: usedAt, isRecorded: role == .new)
   }
 
-  /// Whether the row of the id's first record has all that this one has used.
+  /// Returns whether the row of the id's first record confirms everything that this row claims.
   package func isProven(by first: IDRow) -> Bool {
     entry.words == first.entry.words && (role != .refunded || payment == first.payment)
   }
@@ -55,7 +55,8 @@ package struct IDRow: Sendable {
   }
 }
 
-/// What the joins need of the ids of a ledger that was made from claims, after its segment.
+/// Reports the ids that a ledger built from claims has used, so that the claims of all segments can
+/// be checked against each other.
 extension LedgerState {
   /// Visits the ids whose first record is in the segment, in the order of their events.
   package func forEachNewID(_ visit: (IDRow) -> Void) {
@@ -78,7 +79,7 @@ extension LedgerState {
           entry: known.entry, payment: known.payment ?? StatedPayment(),
           role: known.payment == nil ? .known : .refunded, usedAt: known.usedAt)
       }
-      // If the segment has it by now, its row as a new id claims the same.
+      // If this segment has since recorded the id, its row as a new id makes the same claim.
       guard transactions.locate(key, at: transactions.position(key)).entry.isEmpty else {
         return nil
       }

@@ -2,7 +2,7 @@ import LedgerRecords
 import Bytes
 import Evidence
 
-/// All of a ledger but its accounts, steps and ids.
+/// The ledger's state apart from its accounts, steps and ids.
 package struct LedgerHead: Sendable {
   let lastSequence: EventSequence
   let digest: Digest256
@@ -12,7 +12,7 @@ package struct LedgerHead: Sendable {
   let movementCount, accountCount, openHoldCount, unstartedCount: UInt64
   let outcomes: MerkleFrontier
 
-  /// Its parts with their names, each in one canonical form.
+  /// The head's parts with their names, each in one canonical form.
   package var parts: [(name: String, bytes: [UInt8])] {
     func part(_ name: String, _ fill: (inout ByteWriter) -> Void) -> (String, [UInt8]) {
       var writer = ByteWriter()
@@ -61,16 +61,16 @@ extension LedgerHead {
   }
 }
 
-/// What a ledger that was made from claims lacks of the whole one.
+/// Describes the parts of the full ledger that a ledger built from claims does not contain.
 struct HiddenFacts: Sendable {
   /// For each claimed account, its number in the whole ledger.
   var numbers: [UInt32] = []
-  /// Number of the accounts that it lacks.
+  /// The number of the accounts that the ledger lacks.
   var accountCount = 0
-  /// Number of the open holds that it lacks.
+  /// Number of the open holds that the ledger lacks.
   var openHoldCount = 0
 
-  /// The number in the whole ledger of an account of this one.
+  /// Returns the number in the whole ledger of an account of this one.
   @inline(__always)
   func number(_ own: Int) -> UInt32 {
     own < numbers.count ? numbers[own] : UInt32(truncatingIfNeeded: own + accountCount)
@@ -78,7 +78,7 @@ struct HiddenFacts: Sendable {
 }
 
 extension LedgerState {
-  /// All of this ledger but its accounts, steps and ids.
+  /// This ledger's state apart from its accounts, steps and ids.
   package var head: LedgerHead {
     LedgerHead(
       lastSequence: lastSequence, digest: digest, cluster: cluster, currencies: currencyFacts,

@@ -3,10 +3,10 @@ package import Bytes
 
 /// The payments that a ledger which was made from claims can refund.
 struct ClaimedPayments: Sendable {
-  /// The own numbers of the claimed accounts, by their numbers in the whole ledger.
+  /// Maps each claimed account's number in the full ledger to its number in this one.
   var ownNumbers: [UInt32: Int] = [:]
   var earlier: [EventSequence: StatedPayment] = [:]
-  /// One for each event since the claims.
+  /// The payment details of each event that was applied after the claims were loaded.
   var own: [StatedPayment] = []
 }
 
@@ -17,7 +17,7 @@ private enum ClaimKind: UInt8 {
 
 /// Writing and reading what a segment needs to be replayed alone (<doc:SegmentClaims>).
 extension LedgerState {
-  /// What the events since ``beginNotingUse()`` have used of the ledger before them.
+  /// Returns what the events since ``beginNotingUse()`` have used of the ledger before them.
   package func claims() -> [UInt8] {
     guard let used else { preconditionFailure("nothing was noted") }
     var writer = ByteWriter()
@@ -62,8 +62,8 @@ extension LedgerState {
     return writer.bytes
   }
 
-  /// A ledger that has only what the claims say, and takes all else for absent. It notes what it
-  /// uses, so that the claims can be checked. Without claims it is the empty ledger.
+  /// Creates a ledger that has only what the claims say, and takes all else for absent. It notes
+  /// what it uses, so that the claims can be checked. Without claims it is the empty ledger.
   package init(claims bytes: borrowing RawSpan, seed: UInt64) throws(DecodeError) {
     self.init(seed: seed)
     claimed = ClaimedPayments()

@@ -13,11 +13,11 @@ struct StatedPayment: Hashable {
 struct UsedFacts: Sendable {
   /// An id of an earlier segment that this one repeats or refers to.
   struct KnownID {
-    /// Empty if no earlier event has the id.
+    /// The id's entry in the transaction table, which is empty if no earlier event has the id.
     let entry: TransactionEntry
-    /// The first event that needed it.
+    /// The first event that needed the id.
     let usedAt: EventSequence
-    /// Nil unless a refund read it.
+    /// The payment's details, or nil unless a refund has read them.
     var payment: StatedPayment?
   }
 
@@ -31,7 +31,8 @@ struct UsedFacts: Sendable {
   var steps: [EventSequence: [StepFacts]] = [:]
   var ids: [TransactionKey: KnownID] = [:]
 
-  /// Precondition: if the account is not noted yet, the segment has not changed it.
+  /// Records that the segment uses an account. Precondition: it is recorded before the segment
+  /// first changes it.
   @inline(__always)
   mutating func note(_ number: Int, in table: borrowing AccountTable) {
     guard number < isUsed.count, !isUsed[number] else { return }
@@ -46,7 +47,7 @@ extension LedgerState {
   package mutating func beginNotingUse() {
     precondition(!evictsSteps)
     var used = UsedFacts(head: head, isUsed: Array(repeating: false, count: accounts.count))
-    // Any batch may start their timeouts.
+    // Any batch may start the timeouts of these holds.
     for hold in steps.unstartedHolds { noteSteps(of: hold.sequence, in: &used) }
     self.used = used
   }

@@ -2,13 +2,13 @@ import Bytes
 
 /// How full the filter of old ids is, and whether that matters.
 package struct IDFilterLoad: Sendable {
-  /// Number of ids in the filter.
+  /// The number of ids in the filter.
   package let count: UInt64
-  /// Number of ids above which it recognizes ever fewer new ids.
+  /// The number of ids above which the filter recognizes ever fewer new ids.
   package let capacity: UInt64
-  /// Time until it has so many, at the rate of the last week.
+  /// The estimated seconds until the filter reaches its capacity, at the rate of the last week.
   package let secondsLeft: UInt64
-  /// Of a hundred recent ids, so many did not ascend with time and needed the filter.
+  /// The percentage of recent ids that were not ordered by time, and so needed the filter.
   package let unorderedPercent: Int
 }
 
@@ -21,7 +21,8 @@ extension LedgerState {
     )
   }
 
-  /// The rate follows from the log, so that a restart does not change it.
+  /// How full the id filter is. Its growth rate is derived from the log, so a restart does not
+  /// change it.
   package var idFilterLoad: IDFilterLoad {
     let day: Int64 = 86_400
     func second(_ stretch: TimeStretch) -> Int64 { stretch.correctedMin / 1_000_000_000 }

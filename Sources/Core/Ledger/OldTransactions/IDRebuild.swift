@@ -12,9 +12,9 @@ package typealias RecordReader =
 ///
 /// It writes complete files for parts of the events and merges them, so a later start keeps them.
 struct IDRebuild: ~Copyable {
-  /// Most ids in memory, beyond those of one segment.
+  /// The maximum number of ids in memory, beyond those of one segment.
   private static let pieceCountMax = 2 << 20
-  /// Number of files of one size that are merged.
+  /// The number of files of one size that are merged.
   private static let mergedCount = 16
 
   private let events: ClosedRange<EventSequence>
@@ -27,7 +27,7 @@ struct IDRebuild: ~Copyable {
     (self.events, self.source) = (events, source)
   }
 
-  /// Returns the complete file. `segments`: those that have ended.
+  /// Returns the complete file. `segments` are those that have ended.
   consuming func run(_ segments: [SealedResults]) throws(TransactionHistoryError) -> IDFile {
     guard segments.last?.events.upperBound ?? .zero >= events.upperBound else {
       throw .segment(.zero)
@@ -39,7 +39,8 @@ struct IDRebuild: ~Copyable {
     for (place, segment) in needed.enumerated() {
       let (part, before) = (segment.events.clamped(to: events), entries.count)
       do { try gather(part, of: segment) } catch {
-        // A read reports lost results. So all are restored before the next attempt.
+        // Reading lost results triggers their restoration, so read all of them before the next
+        // attempt.
         for later in needed[(place + 1)...] { _ = try? outcomes(of: later) }
         throw error
       }

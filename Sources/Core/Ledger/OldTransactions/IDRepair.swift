@@ -1,21 +1,21 @@
 import Bytes
 import Synchronization
 
-/// Replaces damaged files of old ids beside a running ledger. Any thread may call.
+/// Replaces corrupted files of old ids beside a running ledger. Any thread may call.
 final class IDRepair: Sendable {
-  /// Most failed searches between a failed repair and the next attempt.
+  /// The maximum number of failed searches between a failed repair and the next attempt.
   private static let pauseCountMax = 512
 
   let log: RecordReader
   let ids, results: any DerivedFileStorage
-  /// The seed of the positions.
+  /// The hash seed that determines the ids' positions in the files.
   let seed: UInt64
   private let state = Mutex(State())
 
   private struct State {
     var segments: [SealedResults] = []
     var isBusy = false
-    /// The segment of the log that the last attempt could not read; zero if there is none.
+    /// The segment of the log that the last attempt could not read, or zero if there is none.
     var unreadable = LogIndex.zero
     var (pauseCount, restCount) = (1, 0)
   }
@@ -37,17 +37,17 @@ final class IDRepair: Sendable {
     try IDRebuild(events, from: self).run(state.withLock { $0.segments })
   }
 
-  /// Replaces those of the files that are damaged, and returns when that is over.
+  /// Replaces those of the files that are corrupted, and returns when that is over.
   func replaceDamaged(_ files: [IDFile]) throws(TransactionHistoryError) {
     for file in files.map(\.current) where (try? file.checkAll()) == nil {
-      // It stays open. Without its name, the next start knows that it is lost.
+      // The file stays open, but removing its name tells the next start that it is lost.
       ids.remove(file.shape.events)
       file.replace(with: try rebuild(file.shape.events))
     }
   }
 
-  /// Starts ``replaceDamaged(_:)`` beside the caller, unless it runs. Returns the error for a
-  /// search that must be repeated later.
+  /// Starts ``replaceDamaged(_:)`` in the background unless it is running. Returns the error that
+  /// tells the search to retry later.
   @discardableResult
   func suspect(_ files: [IDFile]) -> TransactionHistoryError {
     let begins = state.withLock { state in

@@ -2,7 +2,7 @@ package import LedgerRecords
 package import Bytes
 
 /// The entries of an account, as of one moment of the ledger. Any thread can read it while the
-/// ledger goes on; that reads files.
+/// ledger continues; that reads files.
 ///
 /// Of the open segment it has only the rows for the positions that it was made for.
 package struct AccountHistory: Sendable {
@@ -12,7 +12,7 @@ package struct AccountHistory: Sendable {
   private let pageStarts: PageStarts
   private let links: SegmentLinks
   private let openRows: [(head: EntryRow, bytes: [UInt8])]
-  /// The row that was read last, with the number of its segment; 0 for the open one.
+  /// The row that was read last, with the number of its segment, or 0 for the open one.
   private var cached: (entries: [Entry], segment: Int)?
 
   fileprivate init?(_ results: borrowing LedgerResults, key: Int, at positions: [EntryPosition]) {
@@ -29,8 +29,8 @@ package struct AccountHistory: Sendable {
     openRows = results.chain(key).rows(for: open)
   }
 
-  /// The last entry at or before a position; nil if there is none. Successive calls are fastest in
-  /// descending order.
+  /// Returns the last entry at or before a position, or nil if there is none. Successive calls are
+  /// fastest in descending order.
   package mutating func lastEntry(by position: EntryPosition) throws(DerivedFileProblem) -> Entry? {
     if !isCached(position) { cached = try row(for: position) }
     guard let entries = cached?.entries else { return nil }
@@ -38,7 +38,7 @@ package struct AccountHistory: Sendable {
     return count > 0 ? entries[count - 1] : nil
   }
 
-  /// The entries that an event made, in order.
+  /// Returns the entries that an event made, in order.
   package mutating func entries(of sequence: EventSequence) throws(DerivedFileProblem) -> [Entry] {
     var (entries, position) = ([Entry](), EntryPosition.sequence(sequence))
     while let entry = try lastEntry(by: position), entry.sequence == sequence {
@@ -49,7 +49,7 @@ package struct AccountHistory: Sendable {
     return entries.reversed()
   }
 
-  /// The entries of a range of events, in order. It takes whole rows at a time.
+  /// Returns the entries of a range of events, in order. It takes whole rows at a time.
   fileprivate mutating func entries(
     in events: ClosedRange<EventSequence>
   ) throws(DerivedFileProblem) -> [ArraySlice<Entry>] {
@@ -65,14 +65,14 @@ package struct AccountHistory: Sendable {
     return rows.reversed()
   }
 
-  /// The sums after an event.
+  /// Returns the sums after an event.
   package mutating func sums(
     after sequence: EventSequence
   ) throws(DerivedFileProblem) -> AccountSums {
     try lastEntry(by: .sequence(sequence))?.sums ?? AccountSums()
   }
 
-  /// Whether the position lies within the row that was read last.
+  /// Returns whether the position lies within the row that was read last.
   private func isCached(_ position: EntryPosition) -> Bool {
     guard let first = cached?.entries.first, let last = cached?.entries.last,
       position.includes(first)
@@ -86,7 +86,7 @@ package struct AccountHistory: Sendable {
     for position: EntryPosition
   ) throws(DerivedFileProblem) -> (entries: [Entry], segment: Int)? {
     let openCount = partition(openRows.count) { openRows[$0].head.begins(by: position) }
-    // The rows with rejections begin their numbers anew in each segment.
+    // The rows with rejections begin their numbers again in each segment.
     if openCount > 0, guess(position) == nil {
       let bytes = openRows[openCount - 1].bytes
       return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0)
@@ -99,8 +99,8 @@ package struct AccountHistory: Sendable {
       case .absent: break
       }
     }
-    // Mostly it is the segment just before. Otherwise: long steps first, each as long as it still
-    // lands after the position.
+    // Usually the entry is in the previous segment. Otherwise follow the skip list, taking the
+    // longest link that still lands after the position.
     var best: (entries: [Entry], segment: Int)?
     var (level, isFirst) = (0, true)
     while level >= 0 {
@@ -121,7 +121,8 @@ package struct AccountHistory: Sendable {
     return best
   }
 
-  /// A segment after which no entry lies at or before the position; nil if none is known.
+  /// Returns a segment after which no entry lies at or before the position, or nil if none is
+  /// known.
   private func guess(_ position: EntryPosition) -> Int? {
     if case .sequence(let sequence) = position {
       let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
@@ -145,7 +146,7 @@ package struct AccountHistory: Sendable {
 package struct RejectionHistory: Sendable {
   fileprivate var history: AccountHistory
 
-  /// The rejection of an event; nil if it was not rejected.
+  /// Returns the rejection of an event, or nil if it was not rejected.
   package mutating func rejection(
     at sequence: EventSequence
   ) throws(DerivedFileProblem) -> Rejection? {
@@ -157,7 +158,7 @@ package struct RejectionHistory: Sendable {
     }
   }
 
-  /// Which of these operations were applied. They ascend.
+  /// Returns for each of these ascending events whether its operation was applied.
   package mutating func areApplied(_ sequences: [EventSequence], _ tree: OutcomeHistory)
     throws(DerivedFileProblem) -> [Bool]
   {
@@ -169,8 +170,8 @@ package struct RejectionHistory: Sendable {
     return applied
   }
 
-  /// What was decided in a range of events, in order: each rejection, each expiry that took effect,
-  /// and each applied operation but plain payments. See ``steps(at:)``.
+  /// Returns what was decided in a range of events, in order: each rejection, each expiry that took
+  /// effect, and each applied operation but plain payments. See ``steps(at:)``.
   package mutating func decisions(
     in events: ClosedRange<EventSequence>
   ) throws(DerivedFileProblem) -> [(sequence: EventSequence, rejection: Rejection?, steps: [Entry])]
@@ -185,8 +186,8 @@ package struct RejectionHistory: Sendable {
     return found.reversed()
   }
 
-  /// The same as ``decisions(in:)`` in values of a fixed size: the credit of each step, and the
-  /// outcome of each event that has no steps.
+  /// Returns the same as ``decisions(in:)`` in values of a fixed size: the credit of each step, and
+  /// the outcome of each event that has no steps.
   package mutating func stepsAndOutcomes(in events: ClosedRange<EventSequence>)
     throws(DerivedFileProblem) -> (steps: [Entry], outcomes: [(EventSequence, isApplied: Bool)])
   {
@@ -206,8 +207,8 @@ package struct RejectionHistory: Sendable {
     return (steps, outcomes)
   }
 
-  /// The steps of an event in order, each as its credit. The sums of these mean nothing. A plain
-  /// payment has none.
+  /// Returns the credit entry of each step of an event, in order. Their sums are meaningless, and a
+  /// plain payment has no such entries.
   package mutating func steps(at sequence: EventSequence) throws(DerivedFileProblem) -> [Entry] {
     try history.entries(of: sequence).filter { $0.step != nil }
   }
@@ -220,8 +221,8 @@ package struct LedgerTimes: Sendable {
   fileprivate let sealed: [SealedResults]
   fileprivate let open: [TimeStretch]
 
-  /// All events in ranges, each with the certainty that all its operations have at `time`; nil
-  /// where they may differ.
+  /// Divides all events into ranges, each with whether its operations are certainly before or after
+  /// `time`, or nil if they may differ.
   package func ranges(
     at time: Int64
   ) throws(DerivedFileProblem) -> [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] {
@@ -243,8 +244,8 @@ package struct LedgerTimes: Sendable {
     return ranges
   }
 
-  /// Events that include all operations with a corrected time from `from` on and before `to`; nil
-  /// if there is no such operation.
+  /// Events that include all operations with a corrected time from `from` on and before `to`.
+  /// Returns nil if there is no such operation.
   package func events(
     from: Int64?, to: Int64?
   ) throws(DerivedFileProblem) -> ClosedRange<EventSequence>? {
@@ -265,20 +266,21 @@ package struct LedgerTimes: Sendable {
 }
 
 extension LedgerState {
-  /// The entries of an account, to be read at `positions`, which ascend. Nil if the account does
-  /// not exist, or if this ledger keeps no results.
+  /// Returns the entries of an account, to be read at `positions`, which must be in ascending
+  /// order. Returns nil if the account does not exist, or if this ledger keeps no results.
   package func history(of key: AccountKey, at positions: [EntryPosition]) -> AccountHistory? {
     guard let number = accounts.find(key.name, key.currency) else { return nil }
     return AccountHistory(results, key: number + 1, at: positions)
   }
 
-  /// The rejections, to be read at `sequences`, which ascend. Nil if this ledger keeps no results.
+  /// Returns the rejections, to be read at `sequences`, which must be in ascending order. Returns
+  /// nil if this ledger keeps no results.
   package func rejections(at sequences: [EventSequence]) -> RejectionHistory? {
     AccountHistory(results, key: LedgerResults.rejectionsKey, at: sequences.map { .sequence($0) })
       .map(RejectionHistory.init)
   }
 
-  /// The times of the operations; nil if this ledger keeps no results.
+  /// The times of the operations, or nil if this ledger keeps no results.
   package var times: LedgerTimes? {
     results.storage.map {
       LedgerTimes(storage: $0, sealed: results.sealed, open: results.stretches)

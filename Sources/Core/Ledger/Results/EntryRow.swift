@@ -8,7 +8,7 @@ package enum EntryPosition: Hashable, Sendable {
   /// The end of this event.
   case sequence(EventSequence)
 
-  /// Whether an entry lies at or before the place.
+  /// Returns whether an entry lies at or before the place.
   func includes(number: UInt64, sequence: EventSequence) -> Bool {
     switch self {
     case .number(let last): number <= last
@@ -22,12 +22,13 @@ package enum EntryPosition: Hashable, Sendable {
 /// Successive entries of one account in one segment, with the sums before them. Memory and files
 /// have the same rows (<doc:SegmentResults>).
 struct EntryRow: Sendable {
-  /// Most bytes of what ``ByteOutput/head(_:)`` writes.
+  /// The maximum number of bytes of what ``ByteOutput/head(_:)`` writes.
   static let headByteCountMax = 100
-  /// Most bytes of an entry.
+  /// The maximum number of bytes in an entry.
   static let entryByteCountMax = 1 + EntryStep.byteCountMax + 10 + ByteOutput.varint128ByteCountMax
 
-  /// The room that an entry needs. It decides where pages end, so it is part of the files' format.
+  /// Returns the room that an entry needs. It decides where pages end, so it is part of the files'
+  /// format.
   @inline(__always)
   static func room(for entry: Entry) -> Int {
     let held = entry.step?.heldChange ?? 0
@@ -55,7 +56,7 @@ struct EntryRow: Sendable {
     before = sums
   }
 
-  /// Whether its first entry lies at or before a place.
+  /// Returns whether the row's first entry lies at or before a place.
   func begins(by position: EntryPosition) -> Bool {
     position.includes(number: before.entryCount &+ 1, sequence: first)
   }
@@ -72,7 +73,7 @@ struct EntryRow: Sendable {
     }
   }
 
-  /// Reads the entry that follows one of this event with these sums; nil at the end of the row.
+  /// Reads the entry that follows one of this event with these sums, or nil at the end of the row.
   @inline(__always)
   static func entry(
     after sequence: EventSequence, _ sums: AccountSums, _ reader: inout ByteReader,
@@ -93,7 +94,7 @@ struct EntryRow: Sendable {
       side: side, step: step)
   }
 
-  /// The entries of the row that begins `bytes`.
+  /// Returns the entries of the row that begins `bytes`.
   static func entries(_ bytes: borrowing RawSpan) throws(DecodeError) -> [Entry] {
     var (reader, entries) = (ByteReader(bytes), [Entry]())
     try EntryRow(from: &reader, in: bytes).read(&reader, in: bytes) { entries.append($0) }
@@ -103,23 +104,24 @@ struct EntryRow: Sendable {
 
 /// Writes the parts of a row into memory that has room for them.
 extension ByteOutput {
-  /// The integer before the ``EntryStep`` that precedes an entry.
+  /// The integer that announces an ``EntryStep`` before an entry.
   static var stepMark: UInt64 { 1 }
 
-  /// The first integer of an entry, `distance` events after the entry before it. At least 2.
+  /// Returns the first integer of an entry, `distance` events after the entry before it. At least
+  /// 2.
   @inline(__always)
   static func lead(_ distance: UInt64, _ side: EntrySide) -> UInt64 {
     (distance << 1 | UInt64(side.rawValue)) &+ 2
   }
 
-  /// Length of an entry without a step.
+  /// Returns the length of an entry without a step.
   @inline(__always)
   static func byteCount(lead: UInt64, _ entry: Entry) -> Int {
     (70 &- lead.leadingZeroBitCount) / 7 &+ (134 &- (entry.minorUnits | 1).leadingZeroBitCount) / 7
   }
 
-  /// An entry as a little-endian word; nil unless both integers are below 2^28. Its length does not
-  /// decide any branch: the processor could not predict it.
+  /// Returns an entry as a little-endian word, or nil unless both integers are below 2^28. Its
+  /// length does not decide any branch: the processor could not predict it.
   @inline(__always)
   static func shortEntry(lead: UInt64, _ minorUnits: Int64) -> (word: UInt64, byteCount: Int)? {
     func varint(_ value: UInt64) -> (word: UInt64, byteCount: Int) {

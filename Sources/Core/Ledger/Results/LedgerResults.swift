@@ -9,28 +9,29 @@ struct LedgerResults: ~Copyable {
   /// The key of the rows with rejections and steps. That of an account is its number + 1.
   static let rejectionsKey = 0
 
-  /// Where the files are; nil if this ledger keeps no results.
+  /// Where the files are, or nil if this ledger keeps no results.
   var storage: (any DerivedFileStorage)? {
     didSet { isKept = storage != nil }
   }
-  /// Whether there is a storage. The loops over events ask this.
+  /// Whether results are kept, cached for the hot loops over events.
   private(set) var isKept = false
   /// The segments with events that have ended, in order.
   var sealed: [SealedResults] = []
   let pageStarts = PageStarts()
-  /// Those among them that may not be in files yet.
+  /// The sealed segments whose results may not be written to files yet.
   private var unwritten: [SealedResults] = []
-  /// The links of each key from the end of ``sealed``; keys beyond it have none.
+  /// For each row key, its skip-list links from the end of ``sealed``. Keys beyond the array have
+  /// none.
   var links = FlatStorage<SegmentLinks>()
   /// The rows of the open segment.
   var rows = OpenRows()
   /// The stretches of the open segment.
   var stretches: [TimeStretch] = []
-  /// The sums of the open segment's rows with rejections. Only their number means something.
+  /// The running sums of the open segment's rejection rows. Only their entry count is meaningful.
   var rejectionSums = AccountSums()
   /// The tree of outcomes. It grows also if no results are kept.
   var outcomes = OutcomeTree()
-  /// The runs of stamps in the last batch.
+  /// The runs of timestamps in the last batch.
   private(set) var lastRuns: [StampRun] = []
 
   func copy() -> LedgerResults {
@@ -42,7 +43,7 @@ struct LedgerResults: ~Copyable {
     return copy
   }
 
-  /// Number of the first segments that are all in files.
+  /// The number of the first segments that are all in files.
   var writtenCount: Int {
     unwritten.first { !$0.isWritten }.map { $0.facts.number - 1 } ?? sealed.count
   }
@@ -52,7 +53,7 @@ struct LedgerResults: ~Copyable {
 
   func links(of key: Int) -> SegmentLinks { key < links.count ? links[key] : SegmentLinks() }
 
-  /// The rows of the open segment with a key. Valid until the next change.
+  /// Returns the rows of the open segment with a key. Valid until the next change.
   func chain(_ key: Int) -> RowChain {
     RowChain(buffer: UnsafeRawBufferPointer(rows.bytes.elements), last: rows.lastRow(key))
   }
@@ -62,8 +63,9 @@ struct LedgerResults: ~Copyable {
     add(nil, moved: Int128(rejection.storedWord), at: sequence)
   }
 
-  /// Notes an applied operation with an envelope whose entries have no step: a payment as a step,
-  /// and one without entries like a rejection with the code `applied`.
+  /// Records an applied operation whose entries have no step, other than a plain payment. A payment
+  /// is stored as a step, and an operation without entries like a rejection with the code
+  /// `applied`.
   mutating func addApplied(_ overlay: borrowing Overlay) {
     guard let (slot, credit) = overlay.entries.last else {
       return add(Rejection(.applied), at: overlay.sequence)
@@ -104,7 +106,7 @@ struct LedgerResults: ~Copyable {
     }
   }
 
-  /// Ends the open segment, and begins to write its file. `digest`: the ledger's digest now.
+  /// Ends the open segment, and begins to write its file. `digest` is the ledger's digest now.
   mutating func endSegment(digest: Digest256, steps: StepTable) {
     guard let storage, var times = stretches.first else { return }
     for stretch in stretches { times.join(stretch) }
@@ -128,7 +130,7 @@ struct LedgerResults: ~Copyable {
     (stretches, rejectionSums) = ([], AccountSums())
     sealed.append(segment)
     unwritten.removeAll(where: \.isWritten)
-    // One whose file could not be written is tried again.
+    // Also retry any segment whose file could not be written.
     let retried = unwritten.first
     unwritten.append(segment)
     storage.beside {
@@ -145,7 +147,7 @@ struct LedgerResults: ~Copyable {
 }
 
 extension LedgerState {
-  /// From now on, keeps the results of every segment in `storage`. `isReadable`: whether that
+  /// From now on, keeps the results of every segment in `storage`. `isReadable` says whether that
   /// returns what was written; otherwise ended steps stay in memory.
   ///
   /// Returns false if this ledger has events without results, or if files are missing and nobody
@@ -167,7 +169,7 @@ extension LedgerState {
     old.repair?.know(results.sealed)
   }
 
-  /// The results of the ended segments whose files are not among these.
+  /// Returns the results of the ended segments whose files are not among these.
   package func results(missingFrom present: Set<ClosedRange<EventSequence>>) -> [LostResults] {
     results.sealed.filter { $0.isWritten && !present.contains($0.events) }.map {
       LostResults(facts: $0.facts)
@@ -177,9 +179,10 @@ extension LedgerState {
   /// The last event of the ended segments.
   package var endedThrough: EventSequence { results.sealed.last?.events.upperBound ?? .zero }
 
-  /// The runs of stamps in the batch that was applied last; nil if this ledger keeps no results.
+  /// The runs of timestamps in the batch that was applied last, or nil if this ledger keeps no
+  /// results.
   package var lastStampRuns: [StampRun]? { results.isKept ? results.lastRuns : nil }
 
-  /// Memory of the results of the open segment, bytes.
+  /// Memory of the results of the open segment, in bytes.
   package var openResultsByteCount: Int { results.rows.bytes.count }
 }

@@ -13,8 +13,9 @@ package struct LostResults: Sendable {
   }
 }
 
-/// Gets files of results again while the ledger goes on.
+/// Restores lost result files in the background.
 package protocol ResultsRestorer: AnyObject, Sendable {
-  /// Returns at once. It is called after each failed read, from any thread.
+  /// Starts restoring a segment's results, and returns at once. Any thread calls it after each
+  /// failed read.
   func restore(_ lost: LostResults)
 }

@@ -8,9 +8,9 @@ import Bytes
 struct OpenRows: ~Copyable {
   /// Where the next entry with a key goes.
   struct Tail: BitwiseCopyable {
-    /// Offset of the last row; 0 if there is none.
+    /// The offset of the last row, or 0 if there is none.
     var row = 0
-    /// Offset of the next entry.
+    /// The offset of the next entry.
     var next = 0
     /// The event of the last entry.
     var sequence = EventSequence.zero
@@ -28,7 +28,7 @@ struct OpenRows: ~Copyable {
   private static let capacities: ClosedRange<Int32> = 24...1536
 
   private(set) var bytes = FlatStorage<UInt8>(repeating: 0, count: 8)
-  /// By key.
+  /// The write position for each key.
   private(set) var tails = FlatStorage<Tail>()
   /// The keys with rows.
   private(set) var keys: [Int] = []
@@ -39,7 +39,7 @@ struct OpenRows: ~Copyable {
     while tails.count < count { tails.append(Tail()) }
   }
 
-  /// Requests the memory for the next entry with a key. Reads its tail.
+  /// Prefetches the memory for a key's next entry. This reads the key's ``Tail``.
   @inline(__always)
   func prefetchEnd(key: Int) { bytes.prefetch(tails[key].next) }
 
@@ -104,10 +104,10 @@ struct OpenRows: ~Copyable {
     tails[key] = tail
   }
 
-  /// The last row with a key.
+  /// Returns the last row with a key.
   func lastRow(_ key: Int) -> RowPlace { (key < tails.count ? tails[key] : Tail()).place }
 
-  /// The keys with rows, ascending.
+  /// The keys with rows, in ascending order.
   var sortedKeys: [Int] {
     keys.count < tails.count / 16 ? keys.sorted() : (0..<tails.count).filter { tails[$0].row != 0 }
   }
@@ -130,14 +130,14 @@ struct OpenRows: ~Copyable {
 struct RowPlace: BitwiseCopyable {
   static var size: Int { MemoryLayout<Self>.size }
 
-  /// Its offset; 0 if there is no such row.
+  /// The row's offset, or 0 if there is no such row.
   let start: Int
-  /// The event of its last entry.
+  /// The event of the row's last entry.
   let lastSequence: EventSequence
-  /// Its length without the zero that ends it.
+  /// The row's length without the zero that ends it.
   let byteCount: UInt16
 
-  /// The offset of that zero.
+  /// The offset of the zero that ends the row.
   var end: Int { start + Int(byteCount) }
 }
 
@@ -155,14 +155,14 @@ struct RowChain {
     }
   }
 
-  /// The row before any one in the buffer with the same key.
+  /// Returns the row before any one in the buffer with the same key.
   @inline(__always)
   func place(before place: RowPlace) -> RowPlace {
     guard place.start != 0 else { return place }
     return buffer.loadUnaligned(fromByteOffset: place.start - RowPlace.size, as: RowPlace.self)
   }
 
-  /// The head of a row, and a reader of its entries.
+  /// Returns the head of a row, and a reader of its entries.
   func row(at place: RowPlace) -> (EntryRow, ByteReader) {
     var reader = ByteReader(place.start..<place.end + 1)
     guard let row = try? EntryRow(from: &reader, in: buffer.bytes) else {
@@ -176,8 +176,8 @@ struct RowChain {
     places.reversed().map { buffer[$0.start...$0.end] }
   }
 
-  /// Copies, for each position, the last row that begins by it; for an event also all others with
-  /// entries of that event. Rows and positions ascend.
+  /// For each position, copies the last row that starts at or before it. For an event, it also
+  /// copies all other rows with entries of that event. Rows and positions are ascending.
   func rows(for positions: [EntryPosition]) -> [(head: EntryRow, bytes: [UInt8])] {
     var rest = positions[...]
     var rows: [(head: EntryRow, bytes: [UInt8])] = []

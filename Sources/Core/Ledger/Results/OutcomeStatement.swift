@@ -7,7 +7,7 @@ package struct OutcomeStatement: Hashable, Sendable {
   package struct Step: Hashable, Sendable {
     /// What the step does.
     package let type: StepType
-    /// The position in its group of the member that made it; nil outside a group.
+    /// The position in its group of the member that made it, or nil outside a group.
     package let member: Int?
     /// The account with the debit.
     package let sender: AccountKey
@@ -15,23 +15,23 @@ package struct OutcomeStatement: Hashable, Sendable {
     package let receiver: AccountKey
     /// What moved, or the total of an adjusted hold; minor units.
     package let minorUnits: Int128
-    /// The change of what is held, minor units.
+    /// The change of what is held, in minor units.
     package let heldChange: Int128
 
-    /// A plain payment, or a step of a payment with an envelope.
+    /// Creates a plain payment, or a step of a payment with an envelope.
     package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
       (type, member, heldChange) = (.payment, nil, 0)
       (self.sender, self.receiver, self.minorUnits) = (sender, receiver, minorUnits)
     }
 
-    /// The step of an entry.
+    /// Creates the step of an entry.
     package init(_ named: NamedEntry) {
       let step = named.entry.step
       (type, member, heldChange) = (named.entry.type, step?.member, step?.heldChange ?? 0)
       (sender, receiver, minorUnits) = (named.sender, named.receiver, named.entry.provenUnits)
     }
 
-    /// What it moved, reserved or released, as a decimal number.
+    /// What the step moved, reserved or released, as a decimal number.
     package var amount: String {
       let units =
         type.movesMoney || type == .adjustHold ? minorUnits : Int128(clamping: heldChange.magnitude)
@@ -72,12 +72,12 @@ package struct OutcomeStatement: Hashable, Sendable {
     }
   }
 
-  /// The code, and for a rejection who is at fault.
+  /// The outcome code, and for a rejection the leg and account that caused it.
   package let decision: Rejection
-  /// The steps in their order; none unless the operation was applied.
+  /// The steps in their order, or none unless the operation was applied.
   package let steps: [Step]
 
-  /// A statement from its parts.
+  /// Creates a statement from its parts.
   package init(_ decision: Rejection, steps: [Step] = []) {
     (self.decision, self.steps) = (decision, steps)
   }

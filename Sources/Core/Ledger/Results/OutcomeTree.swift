@@ -9,16 +9,17 @@ package import Evidence
 struct OutcomeTree: Sendable {
   /// The height of the lowest inner nodes that are stored.
   static let storedHeight = 4
-  /// Bytes of the stream in a page.
+  /// The number of bytes of the stream in a page.
   static let pageByteCount = ResultsFile.checkOffset
 
-  /// Bytes of pending leaves from which they are hashed. They are still in the processor's cache.
+  /// Pending leaves are hashed once they take this many bytes, while they are still in the
+  /// processor's cache.
   private static let pendingByteCountMax = 64 << 10
 
   var frontier = MerkleFrontier.empty
   /// The open segment's full pages.
   private(set) var fullPages: [[UInt8]] = []
-  /// Its part after these.
+  /// The bytes of the open segment's last, incomplete page.
   private(set) var tail = ByteWriter()
   private var spareWriter: ByteWriter? = ByteWriter()
   /// Leaves of the current batch that are not in the tree yet.
@@ -38,7 +39,7 @@ struct OutcomeTree: Sendable {
 
   mutating func beginBatch() { place = (0, 0) }
 
-  /// An empty writer for the next statement.
+  /// Returns an empty writer for the next statement.
   mutating func takeWriter() -> ByteWriter {
     var writer = spareWriter.take() ?? ByteWriter()
     writer.bytes.removeAll(keepingCapacity: true)
@@ -112,7 +113,8 @@ package struct OutcomeHistory: Sendable {
   /// Number of leaves.
   package let size: UInt64
 
-  /// Which of these operations are applied plain payments: only those have no leaf. They ascend.
+  /// Returns for each of these ascending events whether it is an applied plain payment. Only those
+  /// have no leaf.
   package func areAppliedPlain(_ sequences: [EventSequence]) throws(DerivedFileProblem) -> [Bool] {
     let stream: StreamReader = StreamReader(self)
     // The first leaf that is not before the last event, or else the end of that event's segment.
@@ -191,7 +193,7 @@ private final class StreamReader {
     return rest.lowerBound
   }
 
-  /// The hash over a range of leaves; nil if it is not stored.
+  /// The hash over a range of leaves, or nil if it is not stored.
   func hash(_ range: Range<UInt64>) throws(DerivedFileProblem) -> Digest256? {
     if range.count == 1 { return try leaf(range.lowerBound).hash }
     let above = range.count.trailingZeroBitCount - OutcomeTree.storedHeight
@@ -234,7 +236,7 @@ extension LedgerState {
   /// The size and the root of the tree of outcomes.
   package var outcomeHead: OutcomeTreeHead { OutcomeTreeHead(results.outcomes.frontier) }
 
-  /// The tree of outcomes; nil if this ledger keeps no results.
+  /// The tree of outcomes, or nil if this ledger keeps no results.
   package var outcomeHistory: OutcomeHistory? {
     results.storage.map {
       OutcomeHistory(

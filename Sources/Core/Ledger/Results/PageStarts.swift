@@ -1,8 +1,8 @@
 import Bytes
 import Synchronization
 
-/// How the pages begin that bisections of results have visited, so that the next one reads and
-/// checks only its last few. Any thread may use it.
+/// Caches the first entry of the result pages that binary searches have visited, so that later
+/// searches read only their last few pages. Any thread may use it.
 final class PageStarts: Sendable {
   /// The first entry of a page.
   struct Start: Sendable {
@@ -12,17 +12,17 @@ final class PageStarts: Sendable {
   }
 
   private struct Place: Hashable {
-    /// Of the segment's digest.
+    /// A part of the segment's digest, which identifies the segment.
     let mark: UInt64
     let page: UInt64
   }
 
-  /// About 3 MB. Then all are dropped.
+  /// The cache is emptied when it has this many entries, which take about 3 MB.
   private static let countMax = 49_000
 
   private let starts = Mutex<[Place: Start]>([:])
 
-  /// The start of a page; `read` gives it unless it is known.
+  /// Returns the start of a page; `read` gives it unless it is known.
   func start(
     of page: UInt64, in segment: SegmentFacts, read: () throws(DerivedFileProblem) -> Start?
   ) throws(DerivedFileProblem) -> Start? {

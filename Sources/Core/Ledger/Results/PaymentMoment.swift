@@ -1,35 +1,36 @@
 package import HybridTime
 
-/// When a payment was made, as far as stamps prove it.
+/// When a payment was made, as far as timestamps prove it.
 ///
-/// The interval of a stamp is a proof only if its clock was synchronized or in holdover, and was
-/// measured against cluster time or a time server. Any other payment was made no later than its
-/// batch was closed: if the batch's own stamp is a proof, the end of that stamp's interval is the
-/// payment's latest time. There is then no earliest time, because the hybrid time rests on the same
-/// clock as the stamp.
+/// The interval of a timestamp is a proof only if its clock was synchronized or in holdover, and
+/// was measured against cluster time or a time server. Any other payment was made no later than its
+/// batch was closed: if the batch's own timestamp is a proof, the end of that timestamp's interval
+/// is the payment's latest time. There is then no earliest time, because the hybrid time rests on
+/// the same clock as the timestamp.
 package struct PaymentMoment: Hashable, Sendable {
   /// What proves ``latest``.
   package enum Proof: String, Sendable {
-    /// The payment's own stamp.
+    /// The payment's own timestamp.
     case stamp
-    /// The stamp with which the leader closed the payment's batch.
+    /// The timestamp with which the leader closed the payment's batch.
     case batchStamp = "batch_stamp"
-    /// Neither stamp is a proof.
+    /// Neither timestamp is a proof.
     case none
   }
 
-  /// Lower limit of the payment's time, nanoseconds since 1970; nil if none is proven.
+  /// Lower limit of the payment's time, in nanoseconds since 1970, or nil if none is proven.
   package let earliest: Int64?
-  /// Upper limit of the payment's time, nanoseconds since 1970; nil if none is proven.
+  /// Upper limit of the payment's time, in nanoseconds since 1970, or nil if none is proven.
   package let latest: Int64?
   /// The source of ``latest``.
   package let proof: Proof
-  /// The time scale of both limits; nil if none is proven.
+  /// The time scale of both limits, or nil if none is proven.
   package let reference: ClockReference?
-  /// The hybrid time of its batch, nanoseconds since 1970. Within an era it never goes back.
+  /// The hybrid time of the payment's batch, in nanoseconds since 1970. Within an era it never goes
+  /// back.
   package let logTime: Int64
 
-  /// The moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
+  /// Creates the moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
   package init(_ stamp: Stamp, batchStamp: Stamp) {
     logTime = batchStamp.hybrid.wallNanoseconds
     if stamp.provesTime {
@@ -50,7 +51,7 @@ package struct PaymentMoment: Hashable, Sendable {
     }
   }
 
-  /// Whether the payment was made before or after `time`, nanoseconds since 1970.
+  /// Returns whether the payment was made before or after `time`, in nanoseconds since 1970.
   package func certainty(at time: Int64) -> MomentCertainty {
     guard let latest else { return .undatable }
     if latest <= time { return .certain }
@@ -61,18 +62,18 @@ package struct PaymentMoment: Hashable, Sendable {
 
 /// Whether a payment was made before or after the requested time.
 package enum MomentCertainty: String, Sendable {
-  /// It was made at or before that time.
+  /// The payment was made at or before that time.
   case certain
-  /// It was made after that time.
+  /// The payment was made after that time.
   case after
   /// That time lies within the payment's interval.
   case astride
-  /// No stamp proves anything about its time.
+  /// No timestamp proves anything about the payment's time.
   case undatable
 }
 
 extension Stamp {
-  /// Whether its interval proves something about the time of its reference.
+  /// Whether the timestamp's interval proves something about the time of its reference.
   package var provesTime: Bool {
     reading.reference != .local && (reading.status == .synchronized || reading.status == .holdover)
   }

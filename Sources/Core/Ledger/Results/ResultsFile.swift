@@ -3,11 +3,11 @@ import Bytes
 
 /// What a segment has of an account at a position.
 enum RowLookup {
-  /// The last row that begins by the position.
+  /// The last row that starts at or before the position.
   case found([Entry])
-  /// All its entries there come later.
+  /// All of the account's entries in the segment come after the position.
   case earlier(SegmentLinks)
-  /// It has no entries there.
+  /// The account has no entries in the segment.
   case absent
 }
 
@@ -27,7 +27,7 @@ struct ResultsFile {
   /// The pages with steps. Those before them have rows.
   private let stepPages: Range<UInt64>
   private let stretchCount: Int
-  /// The tree of outcomes has the pages after those with steps.
+  /// The total number of pages. Those after the steps hold the tree of outcomes.
   private var pageCount: UInt64 { stepPages.upperBound + segment.outcomePageCount }
 
   /// Opens the results of a segment. Throws if the file has others.
@@ -70,7 +70,7 @@ struct ResultsFile {
     _ = try stretches()
   }
 
-  /// The segment's stretches, in order.
+  /// Returns the segment's stretches, in order.
   func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
     let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
     var (reader, stretches) = (ByteReader(0..<bytes.count), [TimeStretch]())
@@ -82,7 +82,7 @@ struct ResultsFile {
     return stretches
   }
 
-  /// A page of the segment's part of the tree of outcomes.
+  /// Returns a page of the segment's part of the tree of outcomes.
   func outcomePage(_ number: Int) throws(DerivedFileProblem) -> [UInt8] {
     try checked(part: stepPages.upperBound + UInt64(number), count: Self.checkOffset).dropLast(8)
   }
@@ -123,7 +123,7 @@ struct ResultsFile {
     return result
   }
 
-  /// Nil if the page has no row.
+  /// Returns the first entry of a page, or nil if the page has no row.
   private func start(ofPage page: UInt64) throws(DerivedFileProblem) -> PageStarts.Start? {
     var start: PageStarts.Start?
     try visitRows(page: page) { key, _, row, _ in
@@ -133,7 +133,7 @@ struct ResultsFile {
     return start
   }
 
-  /// The facts of an event's steps, found by bisection over their pages.
+  /// Returns the facts of an event's steps, found by bisection over their pages.
   func steps(
     of sequence: EventSequence, accountCount: Int
   ) throws(DerivedFileProblem) -> [StepFacts] {
@@ -169,7 +169,7 @@ struct ResultsFile {
     return steps
   }
 
-  /// The steps of other segments' events that changed in this segment.
+  /// Returns the steps of other segments' events that changed in this segment.
   func revisedSteps() throws(DerivedFileProblem) -> [StepFacts] {
     var found: [StepFacts] = []
     for page in stepPages {
@@ -178,7 +178,8 @@ struct ResultsFile {
     return found
   }
 
-  /// The outcome of each event of the segment; nil for one without results, as a repeated id is.
+  /// Returns the outcome of each event of the segment, or nil for one without results, as a
+  /// repeated id is.
   func outcomeCodes() throws(DerivedFileProblem) -> [OutcomeCode?] {
     let events = segment.times.events
     let first = events.lowerBound.rawValue
@@ -221,9 +222,9 @@ struct ResultsFile {
 
 /// Writes a ``ResultsFile``.
 struct ResultsWriter: ~Copyable {
-  /// Bytes that are written at once.
+  /// The number of bytes that are written at once.
   private static let pieceByteCount = 256 << 10
-  /// Most room that an entry needs, with the end of its row.
+  /// The maximum number of room that an entry needs, with the end of its row.
   private static let entryByteCountMax = EntryRow.entryByteCountMax + 1
   /// Room that a new row needs besides its first entry: key, links, head and its end.
   private static let rowByteCountMax = 10 + 41 + EntryRow.headByteCountMax + 1

@@ -3,16 +3,16 @@ import Synchronization
 
 /// What a ledger keeps in memory of a segment that has ended.
 struct SegmentFacts: Sendable {
-  /// Its number among the segments with events, from 1.
+  /// The segment's number among the segments with events, from 1.
   let number: Int
-  /// Its events, and when they were made.
+  /// The segment's events, and when they were made.
   let times: TimeStretch
-  /// The ledger's digest after it.
+  /// The ledger's digest after the segment.
   let digest: Digest256
-  /// Its leaves in the tree of outcomes.
+  /// The segment's leaves in the tree of outcomes.
   let leaves: Range<UInt64>
 
-  /// Number of pages that these take.
+  /// The number of pages that the segment's leaves take.
   var outcomePageCount: UInt64 {
     let byteCount =
       OutcomeTree.byteCount(size: leaves.upperBound)
@@ -20,8 +20,9 @@ struct SegmentFacts: Sendable {
     return (byteCount + UInt64(OutcomeTree.pageByteCount) - 1) / UInt64(OutcomeTree.pageByteCount)
   }
 
-  /// The check of a part of its file: the first eight bytes of SHA-256 over the digest, the part's
-  /// number and its bytes. So no part of another file, or from another place, passes.
+  /// Returns the check of a part of the segment's file: the first eight bytes of SHA-256 over the
+  /// digest, the part's number and its bytes. So no part of another file, or from another place,
+  /// passes.
   func check(_ bytes: borrowing RawSpan, part: UInt64) -> UInt64 {
     var hasher = Digest256Hasher()
     hasher.update(digest)
@@ -43,12 +44,12 @@ final class UnwrittenResults: @unchecked Sendable {
   }
 
   private let bytes: FlatStorage<UInt8>
-  /// Ascending.
+  /// The keys that have rows, in ascending order.
   private let keys: [Key]
   let stretches: [TimeStretch]
   /// The steps that changed in the segment, among others; ascending.
   private let steps: [[StepFacts]]
-  /// Its part of the tree of outcomes.
+  /// The segment's part of the tree of outcomes.
   let outcomePages: [[UInt8]]
 
   init(
@@ -77,7 +78,7 @@ final class UnwrittenResults: @unchecked Sendable {
 
   func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
     var writer = ResultsWriter(file, of: segment)
-    // Each row is far from the one before it. Those of the next keys are requested one by one.
+    // The rows are scattered in memory, so prefetch those of the next keys.
     var ahead = [RowPlace](repeating: OpenRows.Tail().place, count: 8)
     for (place, key) in keys.enumerated() {
       let rows = rows(key)
@@ -119,7 +120,7 @@ final class SealedResults: Sendable {
     writing.withLock { _ in
       guard let results = unwritten.withLock({ $0 }) else { return }
       do throws(DerivedFileProblem) {
-        // A replay finds the files of the run before it, and replaces only damaged ones.
+        // A replay finds the files of the run before it, and replaces only corrupted ones.
         if (try? ResultsFile(storage.open(events), of: facts).checkAll()) == nil {
           try results.write(to: try storage.create(events), of: facts)
           try storage.complete(events)
@@ -163,10 +164,10 @@ final class SealedResults: Sendable {
     }
   }
 
-  /// Whether so many reads in a row have failed that the file counts as damaged.
+  /// Whether enough consecutive reads have failed for the file to count as corrupted.
   var isLost: Bool { failureCount.load(ordering: .relaxed) > 8 }
 
-  /// Precondition: ``isWritten``.
+  /// Reads from the results file. Precondition: ``isWritten``.
   func read<Value>(
     _ storage: any DerivedFileStorage, _ body: (ResultsFile) throws(DerivedFileProblem) -> Value
   ) throws(DerivedFileProblem) -> Value {

@@ -14,7 +14,7 @@ struct SegmentLinks: Hashable, Sendable, BitwiseCopyable {
 
   subscript(level: Int) -> Int { Int(levels[level]) }
 
-  /// The links of the account's rows in `segment`, if these are its links from the end of the log.
+  /// Converts an account's links from the end of the log to the links as seen from `segment`.
   func seen(from segment: Int) -> SegmentLinks {
     var links = self
     for level in 1..<Self.levelCount where self[0] >> (3 * level) != segment >> (3 * level) {

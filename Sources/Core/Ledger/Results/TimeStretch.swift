@@ -2,16 +2,16 @@ import LedgerRecords
 import Bytes
 import HybridTime
 
-/// When the operations among successive events were made. A search by time skips or takes such a
-/// stretch as a whole, and reads the log only where that is not possible.
+/// The time range of the operations in a run of consecutive events. A search by time skips or
+/// accepts such a stretch as a whole, and reads the log only where it cannot.
 struct TimeStretch: Hashable, Sendable {
-  /// A stretch ends with the batch that gives it so many events.
+  /// A stretch ends with the batch that brings it to this many events.
   static let eventCountMin: UInt64 = 1024
   static let byteCount = 49
 
-  /// Its events.
+  /// The events that the stretch covers.
   private(set) var events: ClosedRange<EventSequence>
-  /// Extremes of the corrected times, nanoseconds since 1970.
+  /// Extremes of the corrected times, in nanoseconds since 1970.
   private(set) var correctedMin = Int64.max
   private(set) var correctedMax = Int64.min
   /// Extremes of the ``PaymentMoment``s; an end that is not proven counts as infinite.
@@ -22,7 +22,7 @@ struct TimeStretch: Hashable, Sendable {
 
   init(_ events: ClosedRange<EventSequence>) { self.events = events }
 
-  /// Takes the stamp of operations in a batch that was closed at `batchStamp`.
+  /// Takes the timestamp of operations in a batch that was closed at `batchStamp`.
   mutating func take(_ stamp: Stamp, batchStamp: Stamp) {
     let moment = PaymentMoment(stamp, batchStamp: batchStamp)
     correctedMin = min(correctedMin, stamp.correctedNanoseconds)
@@ -42,7 +42,8 @@ struct TimeStretch: Hashable, Sendable {
     hasProof = hasProof || next.hasProof
   }
 
-  /// The certainty that all its operations have at `time`; nil if they may differ.
+  /// Returns the certainty that all the stretch's operations have at `time`, or nil if they may
+  /// differ.
   func certainty(at time: Int64) -> MomentCertainty? {
     if latestMax == .max { return hasProof ? nil : .undatable }
     return latestMax <= time ? .certain : earliestMin > time ? .after : nil

@@ -52,7 +52,7 @@ extension Overlay {
     fix(definition.currency, over: ledger)
   }
 
-  /// It sees the members before it, and changes nothing.
+  /// Applies a `check` leg, which sees the effects of earlier legs and changes nothing.
   mutating func check(_ check: CheckOperation, over ledger: borrowing LedgerState) throws(Rejection)
   {
     let slot = slot(check.account, over: ledger)

@@ -21,7 +21,7 @@ extension Overlay {
     set(hold)
   }
 
-  /// Only a raise checks limits and states, like a new hold of the difference.
+  /// Adjusts a hold. Only a raise checks limits and states, like a new hold of the difference.
   mutating func adjust(
     _ step: OperationStep, of original: Original?, expecting expected: ExpectedTotal?,
     over ledger: borrowing LedgerState
@@ -51,7 +51,8 @@ extension Overlay {
     set(hold)
   }
 
-  /// It checks no limit: the hold has reserved the money, or the capture is forced.
+  /// Captures a hold. No floor or ceiling is checked, because the hold has reserved the money or
+  /// the capture is forced.
   mutating func capture(
     _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
   ) throws(Rejection) {
@@ -80,7 +81,8 @@ extension Overlay {
     set(newFacts(.capture, moved, between: parties))
   }
 
-  /// The hold that a step names. It is open, unless the step is a forced capture with an amount.
+  /// Returns the hold that a step names. It is open, unless the step is a forced capture with an
+  /// amount.
   mutating func usableHold(
     _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
   ) throws(Rejection) -> StepFacts {

@@ -8,7 +8,8 @@ extension Overlay {
   ) throws(Rejection) {
     let amount = balanced(step, between: parties, over: ledger)
     try move(amount, of: step, between: parties, over: ledger)
-    // A refund finds the others in their records, and a segment's claims have 64 bits for these.
+    // For other payments, a refund reads the amount from the record, and a segment's claims store
+    // it in 64 bits.
     guard step.balancing != nil || member != nil || amount > Int128(Int64.max) else { return }
     set(newFacts(.payment, amount, between: parties))
   }
@@ -25,7 +26,7 @@ extension Overlay {
     post(.payment, amount, between: parties)
   }
 
-  /// The minor units that a payment or a hold asks for, lowered by its balancing.
+  /// Returns the minor units that a payment or a hold asks for, lowered by its balancing.
   func balanced(_ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState)
     -> Int128
   {
@@ -103,7 +104,7 @@ extension Overlay {
     guard entries.count > entryCount else { throw Rejection(.aboveRefundable) }
   }
 
-  /// The steps that a refund names, in order.
+  /// Returns the steps that a refund names, in order.
   private mutating func refundable(
     _ step: OperationStep, of original: Original, over ledger: borrowing LedgerState
   ) -> [StepFacts] {
@@ -126,7 +127,7 @@ extension Overlay {
       .filter { $0.type != .hold }
   }
 
-  /// The amount of a step in the minor units of its original; nil if it has none.
+  /// Returns the amount of a step in the minor units of its original, or nil if it has none.
   func asked(_ step: OperationStep, _ currency: Currency) throws(Rejection) -> Int128? {
     guard let part = step.part else { return nil }
     guard let units = part.minorUnits(of: currency) else { throw Rejection(.amountTooPrecise) }

@@ -33,7 +33,7 @@ extension Overlay {
     }
   }
 
-  /// `key`: the id of the step's own operation.
+  /// Applies one step. `key` is the id of the operation that contains it.
   private mutating func apply(
     _ decoded: DecodedStep, of key: TransactionKey, in records: borrowing RawSpan,
     over ledger: borrowing LedgerState
@@ -67,7 +67,7 @@ extension Overlay {
     }
   }
 
-  /// The slots of the two accounts that a step names.
+  /// Returns the slots of the two accounts that a step names.
   private mutating func slots(
     of step: DecodedStep, in records: borrowing RawSpan, over ledger: borrowing LedgerState
   ) -> Pair {

@@ -9,23 +9,25 @@ struct Overlay: Sendable {
   /// An account that an operation has asked for.
   struct Slot {
     let currency: Currency
-    /// Its place in ``newKeys``; nil if the ledger has the account.
+    /// The account's place in ``newKeys``, or nil if the ledger has the account.
     let newKey: Int?
-    /// Its number in the ledger, or the one that it will get; nil while it does not exist.
+    /// The account's number in the ledger, or the one that it will get, or nil while it does not
+    /// exist.
     var number: Int?
-    /// Its state with the changes; nil while it does not exist.
+    /// The account's state with the changes, or nil while it does not exist.
     var state: AccountState?
   }
 
   /// The slots of the accounts of a step.
   typealias Pair = (sender: Int, receiver: Int)
 
-  /// From so many accounts or steps on, they are found through a dictionary.
+  /// Up to this many accounts or steps are searched linearly, and further ones through a
+  /// dictionary.
   private static let searchedCountMax = 8
 
-  /// The event of the present operation.
+  /// The event of the current operation.
   private(set) var sequence = EventSequence.zero
-  /// In the order in which the rules asked for them.
+  /// The accounts that the operation has accessed, in the order of their first access.
   private(set) var slots: [Slot] = []
   /// By account number, the positions of the slots after the first ``searchedCountMax``.
   private var places: [Int: Int] = [:]
@@ -50,12 +52,12 @@ struct Overlay: Sendable {
   var isForced: Bool = false
   /// The last day that the operation closes.
   var closedThrough: Day?
-  /// The position of the present member in its group; nil outside a group.
+  /// The position of the current member in its group, or nil outside a group.
   var member: Int?
-  /// The accounts whose holds and payments the present operation may refer to; nil for all.
+  /// The accounts whose holds and payments the current operation may refer to, or nil for all.
   var scope: OperationScope?
 
-  /// In a dry run: the prefixes of the accounts whose limits are checked; nil for all.
+  /// In a dry run: the prefixes of the accounts whose limits are checked, or nil for all.
   var checkedPrefixes: [[UInt8]]?
   /// The names of the accounts whose limits were not checked. One may occur again.
   private(set) var unchecked: [[UInt8]] = []
@@ -79,7 +81,7 @@ struct Overlay: Sendable {
 
   // MARK: Reading
 
-  /// The position of an account in ``slots``, whether it exists or not.
+  /// Returns the position of an account in ``slots``, whether it exists or not.
   mutating func slot(_ key: AccountKey, over ledger: borrowing LedgerState) -> Int {
     if let number = ledger.accounts.find(key.name, key.currency) {
       return slot(number: number, over: ledger)
@@ -90,7 +92,7 @@ struct Overlay: Sendable {
     return slots.count - 1
   }
 
-  /// The position in ``slots`` of the account with a number.
+  /// Returns the position in ``slots`` of the account with a number.
   mutating func slot(number: Int, over ledger: borrowing LedgerState) -> Int {
     guard number < ledger.accounts.count else { return opened[number - ledger.accounts.count] }
     for place in 0..<min(slots.count, Self.searchedCountMax) where slots[place].number == number {
@@ -107,24 +109,24 @@ struct Overlay: Sendable {
     return slots.count - 1
   }
 
-  /// The slots of the accounts of an earlier step.
+  /// Returns the slots of the accounts of an earlier step.
   mutating func parties(of facts: StepFacts, over ledger: borrowing LedgerState) -> Pair {
     (slot(number: facts.sender, over: ledger), slot(number: facts.receiver, over: ledger))
   }
 
-  /// The number of an account that exists.
+  /// Returns the number of an account that exists.
   func number(of slot: Int) -> Int {
     guard let number = slots[slot].number else { preconditionFailure("the account is open") }
     return number
   }
 
-  /// A copy of an account's name.
+  /// Returns a copy of an account's name.
   func name(of slot: Int, over ledger: borrowing LedgerState) -> [UInt8] {
     if let place = slots[slot].newKey { return newKeys[place].key.name }
     return Array(ledger.accounts.name(number(of: slot)))
   }
 
-  /// The facts of an original or of its member, with the changes.
+  /// Returns the facts of an original or of its member, with the changes.
   func facts(of original: Original, member: Int?, over ledger: borrowing LedgerState) -> StepFacts?
   {
     let id = StepID(original.sequence, member: member)
@@ -137,8 +139,8 @@ struct Overlay: Sendable {
     return original.steps.first { $0.id == id }
   }
 
-  /// Whether the rules that depend on an account's balance are checked. A dry run leaves no trace,
-  /// so it must not disclose a balance that its client may neither read nor spend.
+  /// Returns whether the rules that depend on an account's balance are checked. A dry run leaves no
+  /// trace, so it must not disclose a balance that its client may neither read nor spend.
   mutating func checksLimits(of slot: Int, over ledger: borrowing LedgerState) -> Bool {
     guard let checkedPrefixes, case let name = name(of: slot, over: ledger),
       !checkedPrefixes.contains(where: { name.starts(with: $0) })
@@ -152,12 +154,13 @@ struct Overlay: Sendable {
     ledger.steps.openHoldCount + ledger.hidden.openHoldCount + holdCountChange
   }
 
-  /// Number of accounts, with the changes.
+  /// Returns the number of accounts, with the changes.
   func accountCount(over ledger: borrowing LedgerState) -> Int {
     ledger.accounts.count + ledger.hidden.accountCount + opened.count
   }
 
-  /// The currency with this code, with the decimals that are fixed for it; nil if none are.
+  /// Returns the currency with this code, with the decimals that are fixed for it, or nil if none
+  /// are.
   func fixed(_ currency: Currency, over ledger: borrowing LedgerState) -> Currency? {
     ledger.currencyList[like: currency] ?? currencies.first { $0.codeBits == currency.codeBits }
   }
@@ -232,7 +235,7 @@ struct Overlay: Sendable {
     holdCountChange += holdCount
   }
 
-  /// New facts of the present operation or member.
+  /// New facts of the current operation or member.
   func newFacts(_ type: StepType, _ minorUnits: Int128, between parties: Pair) -> StepFacts {
     StepFacts(
       type, id: StepID(sequence, member: member), sender: number(of: parties.sender),

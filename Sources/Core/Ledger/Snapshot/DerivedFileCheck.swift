@@ -13,12 +13,12 @@ package struct DerivedFileCheck: Sendable {
     (ids, repair) = (ledger.old.files, ledger.old.repair)
   }
 
-  /// The events of each file of results that the ledger has written.
+  /// The events of each results file that the ledger has written.
   package var resultRanges: [ClosedRange<EventSequence>] {
     sealed.filter(\.isWritten).map(\.events)
   }
 
-  /// Whether the results that end with this event are intact.
+  /// Returns whether the results that end with this event are intact.
   package func hasResults(through last: EventSequence) -> Bool {
     let place: Int = partition(sealed.count) { sealed[$0].events.upperBound < last }
     guard let results, place < sealed.count else { return false }
@@ -27,7 +27,7 @@ package struct DerivedFileCheck: Sendable {
       != nil
   }
 
-  /// Whether the ledger's files of ids within these events are intact.
+  /// Returns whether the ledger's files of ids within these events are intact.
   package func hasIDs(from first: EventSequence, through last: EventSequence) -> Bool {
     let damaged: [IDFile] = ids.filter {
       $0.shape.events.lowerBound >= first && $0.shape.events.upperBound <= last

@@ -10,7 +10,7 @@ struct IDTally: Sendable {
   let secret: SipHash
   /// The events that the saved files cover.
   let filed: [ClosedRange<EventSequence>]
-  /// The ids of later events are in the snapshot.
+  /// The last event whose id was evicted to a file. The ids of later events are in the snapshot.
   let evictedThrough: EventSequence
   let times: EvictedIDs
   /// Whether ``times`` lacks an id, which the saved ledger would therefore take for new.
@@ -37,7 +37,7 @@ struct IDTally: Sendable {
     }
   }
 
-  /// Adds the ids of a file up to an event. Leaves out those that a search would not reach.
+  /// Adds the ids of a file up to an event. Omits those that a search would not reach.
   mutating func add(_ file: IDFile, through last: EventSequence) throws(DerivedFileProblem) {
     var scanner: IDScanner = IDScanner(file)
     // The first of the full pages just before the current one.
@@ -74,7 +74,7 @@ extension LedgerState {
 }
 
 extension DecodedEvent {
-  /// The time with which its id begins; nil if it has none.
+  /// Returns the time with which the entry's id begins, or nil if it has none.
   @inline(__always)
   func idTime(in records: borrowing RawSpan) -> IDTime? {
     guard key.isText else { return IDTime(compact: key.high) }

@@ -15,7 +15,8 @@ package final class StateComparison: Sendable {
   private let files: [(ClosedRange<EventSequence>, any DerivedFile)]
   private let emptyTally: IDTally
 
-  /// `secret`: random, so that nobody can have made the files to pass.
+  /// Prepares a comparison. `secret` must be random, so that nobody can have crafted the files to
+  /// pass.
   package init(
     _ saved: consuming LedgerState, at index: LogIndex, path: String, in directory: String,
     ids files: [(ClosedRange<EventSequence>, any DerivedFile)], secret: UInt64
@@ -34,7 +35,8 @@ package final class StateComparison: Sendable {
   /// Prepares the empty ledger of a replay, which must keep results.
   package func prepare(_ ledger: inout LedgerState) { ledger.tally = emptyTally }
 
-  /// What differs from that ledger after the batch ``index``; nil if nothing does.
+  /// Describes how the saved state differs from the replayed ledger after batch ``index``, or
+  /// returns nil if it does not.
   package func difference(from replay: inout LedgerState) -> String? {
     guard let expected = replay.tally.take() else { preconditionFailure("call prepare() first") }
     for (own, other) in zip(saved.commonParts, replay.commonParts) where own != other {
@@ -54,7 +56,8 @@ package final class StateComparison: Sendable {
     return areRead && found.sums.filed == expected.sums.filed ? nil : "files of old transaction ids"
   }
 
-  /// The saved ledger may lack only the ended steps that it would look up in its results.
+  /// Returns whether the saved ledger has the replayed steps. It may lack only ended ones, which it
+  /// would look up in its results.
   private func hasSteps(of all: StepTable) -> Bool {
     let (own, evicted) = (saved.steps, saved.old.evictedThrough)
     let first: UInt32 = UInt32(saved.results.sealed.count { $0.events.upperBound <= evicted } + 1)

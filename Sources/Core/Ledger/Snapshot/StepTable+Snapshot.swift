@@ -19,7 +19,7 @@ extension StepTable {
     try pieces.finish(emit)
   }
 
-  /// Loads items. `last`: the id of the facts before them. Returns true after the last item.
+  /// Loads items. `last` is the id of the facts before them. Returns true after the last item.
   mutating func load(
     _ itemCount: Int, from reader: inout ByteReader, in piece: borrowing RawSpan,
     _ head: LedgerSnapshotHead, after last: inout StepID

@@ -5,8 +5,8 @@ package import HybridTime
 /// Which entries of a batch a ledger keeps for its readers.
 package enum EntryListing: Sendable {
   case none
-  /// Those whose accounts and amounts their record may not state: all but those of payments outside
-  /// groups. That leaves plain payments as fast as they are without.
+  /// Keeps the entries whose accounts and amounts the record may not state, which are all except
+  /// those of payments outside groups. Plain payments then cost nothing extra.
   case stepped
   case all
 }
@@ -16,30 +16,30 @@ package struct AppliedEvent: Sendable {
   package let record: Record
   package let sequence: EventSequence
   package let outcome: Outcome
-  /// Whether one of its listed entries is of a payment, a capture or a refund.
+  /// Whether one of the event's listed entries is of a payment, a capture or a refund.
   package fileprivate(set) var movesMoney = false
-  /// Its part of ``LedgerState/entries``.
+  /// The event's part of ``LedgerState/entries``.
   fileprivate var places: Range<Int>
 
-  /// Whether it has listed entries.
+  /// Whether the event has listed entries.
   package var hasEntries: Bool { !places.isEmpty }
 
-  /// The node that accepted or wrote it, and when.
+  /// Returns the node that accepted or wrote the event, and when.
   package func stamp(in records: borrowing RawSpan) -> Stamp {
     checked { try record.stamp(in: records) }
   }
 
-  /// Its record, if a client sent it.
+  /// Returns the event's record, if a client sent it.
   package func client(in records: borrowing RawSpan) -> ClientRecord? {
     checked { try ClientRecord(record, in: records) }
   }
 
-  /// What a client asked for; nil if none sent it.
+  /// Returns what a client asked for, or nil if none sent the event.
   package func operation(in records: borrowing RawSpan) -> ClientOperation? {
     client(in: records)?.operation(in: records)
   }
 
-  /// The hold that it names, if it is an expiry.
+  /// Returns the hold that the event names, if it is an expiry.
   package func expiredHold(in records: borrowing RawSpan) -> StepID? {
     record.kind == .expiry ? checked { try HoldExpiry(record.body, in: records).hold } : nil
   }
@@ -57,12 +57,12 @@ package struct AppliedEvents {
   private var index = 0
   private var place = 0
 
-  /// `outcomes`: one for each record.
+  /// Starts reading a batch's records, with one outcome for each.
   package init(_ records: borrowing RawSpan, _ outcomes: [Outcome]) {
     (cursor, self.outcomes) = (RecordCursor(records), outcomes)
   }
 
-  /// The next event; nil after the last.
+  /// Returns the next event; nil after the last.
   package mutating func next(
     in records: borrowing RawSpan, of ledger: borrowing LedgerState
   ) -> AppliedEvent? {
@@ -81,13 +81,13 @@ package struct AppliedEvents {
 }
 
 extension LedgerState {
-  /// The listed entries of an event of the last batch: of each step the sender's, then the
+  /// Returns the listed entries of an event of the last batch: of each step the sender's, then the
   /// receiver's. With `name`, only the steps of the accounts with that name.
   package func entries(of event: AppliedEvent, concerning name: [UInt8]? = nil) -> [NamedEntry] {
     entries(at: event.places, concerning: name)
   }
 
-  /// The same for an event that is known by its sequence.
+  /// Returns the same for an event that is known by its sequence.
   package func entries(of sequence: EventSequence) -> [NamedEntry] {
     let first = partition(entries.count) { entries[$0].entry.sequence < sequence }
     var end = first
@@ -95,7 +95,7 @@ extension LedgerState {
     return entries(at: first..<end, concerning: nil)
   }
 
-  /// The credits of an event's listed steps that moved money.
+  /// Returns the credits of an event's listed steps that moved money.
   package func movements(of event: AppliedEvent) -> [NamedEntry] {
     entries(of: event).filter { $0.entry.side == .credit && $0.entry.type.movesMoney }
   }

@@ -2,7 +2,7 @@ import LedgerRecords
 package import Bytes
 
 extension LedgerError {
-  /// What shows that a newer version wrote the batch, as a clause; nil if nothing does.
+  /// What shows that a newer version wrote the batch, as a clause, or nil if nothing does.
   package var newerReason: String? {
     if case .unknownKind(let kind, let sequence) = self {
       return "event \(sequence.rawValue) is of kind \(kind), which this version does not know"
@@ -13,8 +13,8 @@ extension LedgerError {
 }
 
 extension RecordCursor {
-  /// The error of the first record that a newer version wrote; nil if there is none. `first` is the
-  /// sequence of the first record.
+  /// Returns the error of the first record that a newer version wrote, or nil if there is none.
+  /// `first` is the sequence of the first record.
   package static func newerRecord(
     in records: borrowing RawSpan, from first: EventSequence
   ) -> LedgerError? {

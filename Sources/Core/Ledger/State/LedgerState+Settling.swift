@@ -47,15 +47,16 @@ extension LedgerState {
     return range.lowerBound + count
   }
 
-  /// Events from the request of an account's memory to its use.
+  /// How many events ahead an account's memory is prefetched.
   private static var prefetchDistance: Int { 6 }
 
-  /// Requests the accounts of later events. Where an entry goes is read from its tail, so that is
-  /// requested still earlier. Why not for a whole round: a processor drops requests beyond a few
-  /// dozen. Precondition: twice ``prefetchDistance`` events follow.
+  /// Prefetches the accounts of later events. An account's write position is prefetched even
+  /// earlier, because the address of its next entry depends on it. Prefetching a whole round at
+  /// once would fail, since a processor drops requests beyond a few dozen. Precondition: twice
+  /// ``prefetchDistance`` events follow.
   @inline(__always)
   private mutating func prefetchAccounts(after event: UnsafePointer<DecodedEvent>) {
-    // Among so many requests, that for the id's round has often been dropped.
+    // The earlier prefetch for this id has often been dropped among the other requests.
     transactions.prefetch(event[Self.prefetchDistance].position)
     if let (sender, receiver) = event[Self.prefetchDistance].parties.numbers {
       accounts.prefetch(sender)
@@ -71,7 +72,7 @@ extension LedgerState {
     }
   }
 
-  /// The same for the steps that follow those of an operation.
+  /// Prefetches the accounts of the steps that follow an operation's own.
   private mutating func prefetchSteps(of operation: Int) {
     for place in operations[operation].steps
     where place + Self.prefetchDistance < decodedSteps.count {
@@ -116,7 +117,7 @@ extension LedgerState {
     )
   }
 
-  /// Hands an entry to those who keep them.
+  /// Passes an entry to the segment's results and to the batch's list, if they are kept.
   @inline(__always)
   mutating func emit(_ entry: Entry, of account: Int) {
     if results.isKept { results.rows.add(entry, key: account + 1) }
@@ -195,7 +196,7 @@ extension LedgerState {
           key: event.key, fingerprint: event.fingerprint, sequence: sequence, code: outcome.code),
         at: location)
     }
-    // After the id, because it may add keys.
+    // This comes after recording the id, because it may add further keys.
     if outcome.code == .applied {
       commit(overlay)
       if kind == .annotate { cluster.lastAnnotation = sequence }
@@ -210,7 +211,7 @@ extension LedgerState {
     return outcome
   }
 
-  /// What an event of the batch asks for, if it is a payment outside a group.
+  /// Returns what an event of the batch asks for, if it is a payment outside a group.
   func payment(of event: DecodedEvent, in records: borrowing RawSpan) -> PaymentOperation? {
     if event.isEnveloped {
       let operation = operations[Int(event.amount)]

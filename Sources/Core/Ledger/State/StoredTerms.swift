@@ -3,7 +3,7 @@ import Bytes
 
 /// ``AccountTerms`` without the upper halves of the limits, so an account fits two cache lines.
 struct StoredTerms: BitwiseCopyable {
-  /// The upper halves.
+  /// The upper 64 bits of the floor and the ceiling.
   struct Rest: BitwiseCopyable {
     var floor: Int64 = 0
     var ceiling: Int64 = 0
@@ -37,7 +37,7 @@ struct StoredTerms: BitwiseCopyable {
     isWide = Int128(floor) != terms.floorUnits || Int128(ceiling) != terms.ceilingUnits
   }
 
-  /// `rest`: nil unless it ``isWide``.
+  /// Rebuilds the account's terms. `rest` is nil unless ``isWide``.
   @inline(__always)
   func terms(_ rest: Rest?) -> AccountTerms {
     @inline(__always) func joined(_ lower: Int64, _ upper: Int64?) -> Int128 {
@@ -62,6 +62,6 @@ struct CurrencyMark: Equatable, BitwiseCopyable {
   @inline(__always) init(narrow currency: Currency) { rawValue = currency.packed }
   init(place: Int?) { rawValue = UInt32(place.map { $0 + 1 } ?? 0) }
 
-  /// Nil if the currency is wide.
+  /// The currency, or nil if it is wide and must be looked up in the table.
   @inline(__always) var narrow: Currency? { rawValue >> 30 == 0 ? nil : Currency(valid: rawValue) }
 }

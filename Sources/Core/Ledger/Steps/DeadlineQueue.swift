@@ -15,7 +15,7 @@ struct DeadlineQueue: Sendable {
     }
   }
 
-  /// Invariant: no element is earlier than its parent.
+  /// The heap's elements. Invariant: no element is earlier than its parent.
   private(set) var all: [Deadline]
 
   init(_ deadlines: Set<Deadline> = []) { all = deadlines.sorted() }

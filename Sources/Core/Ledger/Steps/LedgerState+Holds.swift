@@ -3,17 +3,17 @@ import Bytes
 package import HybridTime
 
 extension ClusterFacts {
-  /// Whether a batch with this stamp starts and ends timeouts. A lone node has no other clock than
-  /// its host's, so it trusts that.
+  /// Returns whether a batch with this timestamp starts and ends timeouts. A lone node has no other
+  /// clock than its host's, so it trusts that.
   package func trustsTime(of stamp: Stamp) -> Bool {
     stamp.provesTime || membership.map { $0.voters.count == 1 && $0.outgoing.isEmpty } ?? false
   }
 }
 
-/// What the stamp of a batch says of the time, in nanoseconds since 1970.
+/// What the timestamp of a batch says of the time, in nanoseconds since 1970.
 struct BatchTime: Sendable {
   var corrected: Int64 = 0
-  /// The interval of the time; nil if the stamp is not trusted.
+  /// The interval of the time, or nil if the timestamp is not trusted.
   var proven: (earliest: Int64, latest: Int64)?
 
   /// The day of the corrected time in UTC.
@@ -22,7 +22,7 @@ struct BatchTime: Sendable {
 
 /// A hold, or a step that may be refunded, with its accounts.
 package struct NamedFacts: Sendable {
-  /// Its amounts and its state.
+  /// The step's amounts and its state.
   package let facts: StepFacts
   /// The account that pays.
   package let sender: AccountKey
@@ -34,7 +34,7 @@ package struct NamedFacts: Sendable {
 package struct HoldCounts: Sendable {
   /// Number of open holds.
   package let openCount: Int
-  /// When the oldest open hold was made, nanoseconds since 1970; nil if there is none.
+  /// When the oldest open hold was made, in nanoseconds since 1970, or nil if there is none.
   package let oldestNanoseconds: Int64?
   /// Number of holds that have ended since the ledger was created or loaded.
   package let endedCounts: [HoldState: UInt64]
@@ -49,7 +49,7 @@ extension LedgerState {
   }
 
   /// Up to `limit` open holds after `cursor` whose sender or receiver passes `filter`, the oldest
-  /// first. `next` is the cursor for the rest; nil at the end. A page may be short.
+  /// first. `next` is the cursor for the rest, or nil at the end. A page may be short.
   package func openHolds(
     after cursor: StepID?, limit: Int, visitedCountMax: Int = 200_000,
     where filter: (UnsafeBufferPointer<UInt8>, Currency) -> Bool
@@ -81,10 +81,10 @@ extension LedgerState {
       openCount: steps.openHoldCount, oldestNanoseconds: oldest, endedCounts: endedHoldCounts)
   }
 
-  /// Number of steps that moved money: payments, captures, refunds, and such members of groups.
+  /// The number of steps that moved money: payments, captures, refunds, and such members of groups.
   package var movementCount: UInt64 { counts.applied + steps.movementCount }
 
-  /// The earliest deadline of an open hold, nanoseconds since 1970.
+  /// The earliest deadline of an open hold, in nanoseconds since 1970.
   package var nextDeadline: Int64? { steps.nextDeadline }
 
   /// Up to `limit` open holds whose deadlines are at or before `time`, the earliest first.
@@ -92,10 +92,10 @@ extension LedgerState {
     steps.due(by: time, limit: limit)
   }
 
-  /// The earliest that it was when the last batch was closed; nil if its stamp proves nothing.
+  /// The earliest possible true time of the last batch, or nil if its timestamp is not trusted.
   package var provenNanoseconds: Int64? { batchTime.proven?.earliest }
 
-  /// Takes the stamp of the batch that is applied next.
+  /// Takes the timestamp of the batch that is applied next.
   mutating func takeTime(of stamp: Stamp) {
     let isTrusted = cluster.trustsTime(of: stamp)
     batchTime = BatchTime(

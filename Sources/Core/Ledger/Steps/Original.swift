@@ -3,11 +3,11 @@ import Bytes
 
 /// An applied operation that a capture, a void or a refund names by its id.
 struct Original: Sendable {
-  /// Its event.
+  /// The operation's event.
   let sequence: EventSequence
-  /// Its record, if that is a payment and was read.
+  /// The operation's record, if that is a payment and was read.
   var payment: PaymentOperation?
-  /// Its facts and those of its members, if some may have left the ledger's memory.
+  /// The operation's facts and those of its members, if some may have left the ledger's memory.
   var steps: [StepFacts] = []
   /// The operation's fingerprint, if a search has found the operation.
   var fingerprint: UInt64?
@@ -26,7 +26,8 @@ package struct OriginalSearch: Sendable {
   /// Whether there is nothing to search for.
   package var isEmpty: Bool { recent.isEmpty && old.isEmpty }
 
-  /// The originals that exist. Stops once they have more than `stepCountMax` steps together.
+  /// Returns the originals that exist. Stops once they have more than `stepCountMax` steps
+  /// together.
   func run(
     stepCountMax: Int = .max
   ) throws(TransactionHistoryError) -> [TransactionKey: Original] {
@@ -59,7 +60,7 @@ package struct OriginalSearch: Sendable {
 }
 
 extension LedgerState {
-  /// The search for all originals with these references, also those that memory describes.
+  /// Returns the search for all originals with these references, also those that memory describes.
   package func originalSearch(for references: [OperationReference]) -> OriginalSearch {
     var search = OriginalSearch(past: past)
     for reference in references {
@@ -73,7 +74,7 @@ extension LedgerState {
     return search
   }
 
-  /// `entry`: what memory has of the id.
+  /// Adds a reference to the search. `entry` is the id's entry in memory, if it has one.
   private func add(
     _ id: TransactionID, _ entry: TransactionEntry, at position: UInt64,
     to search: inout OriginalSearch
@@ -111,7 +112,7 @@ extension LedgerState {
     do { originals = try search.run() } catch { throw LedgerError(error) }
   }
 
-  /// The applied operation that a step of the batch names; nil if there is none.
+  /// Returns the applied operation that a step of the batch names, or nil if there is none.
   func original(of step: DecodedStep, in records: borrowing RawSpan) -> Original? {
     if !originals.isEmpty, let found = originals[step.original] { return found }
     guard let sequence = recentSequence(ofOriginal: step) else { return nil }
@@ -130,7 +131,7 @@ extension LedgerState {
     return entry.code == .applied ? entry.fingerprint : nil
   }
 
-  /// The event of the applied operation that a step names, if its id is in memory.
+  /// Returns the event of the applied operation that a step names, if its id is in memory.
   func recentSequence(ofOriginal step: DecodedStep) -> EventSequence? {
     let entry = transactions.locate(step.original, at: step.position).entry
     return !entry.isEmpty && entry.code == .applied ? entry.sequence : nil

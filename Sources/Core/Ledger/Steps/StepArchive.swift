@@ -2,9 +2,9 @@ import LedgerRecords
 package import Bytes
 
 /// The facts of all steps as of one moment of the ledger, also those that have left its memory
-/// (<doc:EndedSteps>). Any thread can read it while the ledger goes on; that reads files.
+/// (<doc:EndedSteps>). Any thread can read it while the ledger continues; that reads files.
 package struct StepArchive: Sendable {
-  /// Most keys that one event adds: each member of a group may refund a whole group.
+  /// The maximum number of keys that one event adds: each leg of a group may refund a whole group.
   static let keyCountMax = GroupOperation.memberCountMax * GroupOperation.memberCountMax
 
   fileprivate let memory: StepTable
@@ -14,8 +14,8 @@ package struct StepArchive: Sendable {
   fileprivate let ids: OldTransactionFiles?
   fileprivate let accountCount: Int
 
-  /// The facts of an event's operation and of its members, in order. A payment whose record states
-  /// it has none until it is refunded.
+  /// Returns the facts of an event's operation and of its members, in order. A payment whose record
+  /// states it has none until it is refunded.
   package func facts(of sequence: EventSequence) throws(TransactionHistoryError) -> [StepFacts] {
     let recent = memory.all(of: sequence)
     guard let home = segment(of: sequence), recent.first?.id.member != nil || recent.isEmpty else {
@@ -36,8 +36,8 @@ package struct StepArchive: Sendable {
     return count < sealed.count ? sealed[count] : nil
   }
 
-  /// The last revision of a step; nil if it has none after its first. All revisions up to the last
-  /// one exist, so the distance doubles while one is found, and halves otherwise.
+  /// Returns the last revision of a step, or nil if it has none after its first. All revisions up
+  /// to the last one exist, so the distance doubles while one is found, and halves otherwise.
   private func newest(_ id: StepID) throws(TransactionHistoryError) -> StepFacts? {
     var (newest, distance) = (StepFacts?.none, UInt32(1))
     while distance > 0 {
@@ -65,7 +65,7 @@ package struct StepArchive: Sendable {
     do throws(DerivedFileProblem) {
       return try segment.steps(of: sequence, accountCount: accountCount, in: storage)
     } catch {
-      // Another failure may pass, and so does any while the file is restored.
+      // Other failures may be transient, and so is any failure while the file is being restored.
       let isFinal = storage.restorer == nil && (error == .damaged || segment.isLost)
       throw isFinal ? .idFile(error) : .segment(.zero)
     }
@@ -73,8 +73,8 @@ package struct StepArchive: Sendable {
 }
 
 extension TransactionKey {
-  /// The key under which the files of ids have the event that began a revision of a step. No
-  /// transaction id has a zero byte.
+  /// Creates the key under which the files of ids have the event that began a revision of a step.
+  /// No transaction id has a zero byte.
   init(_ id: StepID, revision: UInt32) {
     let words = [0, id.rawValue.littleEndian, UInt64(revision).littleEndian]
     self.init(text: words.span.bytes)
@@ -90,10 +90,10 @@ extension LedgerState {
       storage: results.storage, ids: oldTransactions, accountCount: accounts.count)
   }
 
-  /// Number of steps whose facts are in memory.
+  /// The number of steps whose facts are in memory.
   package var recentStepCount: Int { steps.count }
 
-  /// Number of the first segments whose results and keys are all in files.
+  /// The number of the first segments whose results and keys are all in files.
   private var archivedSegmentCount: Int {
     guard evictsSteps else { return 0 }
     let (sealed, evicted) = (results.sealed, old.evictedThrough)
@@ -126,10 +126,10 @@ extension LedgerState {
     transactions.insert(entry, at: transactions.locate(key, at: transactions.position(key)))
   }
 
-  /// A ledger keeps at least so many ended steps.
+  /// A ledger keeps at least this many ended steps.
   private static let keptStepCountMin = 1 << 12
 
-  /// Number of the oldest ids that must leave memory because it has more ended steps than
+  /// The number of the oldest ids that must leave memory because it has more ended steps than
   /// ``recentCount``. Steps leave with the ids of their segment, and one id may have 64.
   var crowdingIDCount: Int {
     let endedCount = steps.count - steps.openHoldCount
@@ -137,13 +137,13 @@ extension LedgerState {
     guard evictsSteps, excess > 0,
       let oldest = results.sealed.dropFirst(archivedSegmentCount).first
     else { return 0 }
-    // A segment's ids are known to have left only when a later one has.
+    // A segment's ids are only known to be evicted once an id of a later segment is.
     let least = transactions.recent.count(through: oldest.events.upperBound) + 1
     return min(max(least, transactions.count * excess / endedCount), transactions.count)
   }
 
   /// The first event of the open segment, and the number of its steps and rejections besides plain
-  /// payments; nil if there are no events or results.
+  /// payments, or nil if there are no events or results.
   package var openSegmentSteps: (first: EventSequence, count: UInt64)? {
     results.stretches.first.map { ($0.events.lowerBound, results.rejectionSums.entryCount) }
   }

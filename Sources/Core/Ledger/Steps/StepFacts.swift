@@ -3,16 +3,16 @@ import Bytes
 
 /// Whether a hold still reserves money, or how it ended. The raw value is its number in snapshots.
 package enum HoldState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// It reserves money.
+  /// The hold reserves money.
   case open
-  /// A capture ended it.
+  /// A capture ended the hold.
   case captured
-  /// A void ended it.
+  /// A void ended the hold.
   case voided
-  /// An expiry ended it.
+  /// An expiry ended the hold.
   case expired
 
-  /// Its name in answers.
+  /// The state's name in responses.
   package var name: String {
     switch self {
     case .open: "open"
@@ -25,24 +25,24 @@ package enum HoldState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 
 /// What later operations need to know of a hold, or of a payment or capture that may be refunded.
 package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
-  /// What it reserved or moved, minor units.
+  /// What the step reserved or moved, in minor units.
   package internal(set) var minorUnits: Int128
   /// What was captured of a hold, or refunded of another step. Invariant: at most ``minorUnits``,
   /// except in a hold that has ended, of which forced captures may take more.
   package internal(set) var usedUnits: Int128 = 0
-  /// The operation, or the member of a group.
+  /// The operation, or the leg of a group.
   package let id: StepID
-  /// Of a hold: the corrected time of its batch, nanoseconds since 1970.
+  /// For a hold: the corrected time of its batch, in nanoseconds since 1970.
   package internal(set) var madeNanoseconds: Int64 = 0
   private var deadline = Int64.max
   private var senderNumber, receiverNumber: UInt32
-  /// Of a hold; 0 if it never expires.
+  /// The timeout of a hold, or 0 if it never expires.
   package internal(set) var timeoutSeconds: UInt32 = 0
-  /// Hold, payment or capture.
+  /// Whether the step is a hold, a payment or a capture.
   package let type: StepType
-  /// Of a hold.
+  /// The state of a hold. Other steps do not use it.
   package internal(set) var state = HoldState.open
-  /// The number of the segment with its last change; 0 in a ledger without results, and for a
+  /// The number of the segment with its last change, or 0 in a ledger without results, and for a
   /// payment that only its record describes.
   var segment: UInt32 = 0
   /// In how many segments it has changed after that of its event (<doc:EndedSteps>).
@@ -57,14 +57,14 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   package var sender: Int { Int(senderNumber) }
   /// The number of the account that is paid.
   package var receiver: Int { Int(receiverNumber) }
-  /// Whether it is a hold that has not ended.
+  /// Whether the step is a hold that has not ended.
   package var isOpenHold: Bool { type == .hold && state == .open }
-  /// What can still be captured or refunded, minor units.
+  /// What can still be captured or refunded, in minor units.
   package var remainingUnits: Int128 { state == .open ? minorUnits - usedUnits : 0 }
-  /// When a hold's time is over, nanoseconds since 1970; nil until its timeout has started.
+  /// When a hold's time is over, in nanoseconds since 1970, or nil until its timeout has started.
   package var deadlineNanoseconds: Int64? { deadline == .max ? nil : deadline }
 
-  /// The same with other numbers for its accounts, and without ``segment`` and ``revision``.
+  /// Returns a copy with other account numbers, and without ``segment`` and ``revision``.
   @inline(__always)
   func renumbered(_ number: (Int) -> UInt32) -> StepFacts {
     var facts = self
@@ -73,22 +73,22 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     return facts
   }
 
-  /// Starts the timeout of a hold, if it has one. `latest`: the latest that it can be now.
+  /// Starts the timeout of a hold, if it has one. `latest` is the upper bound of the current time.
   mutating func startTimeout(at latest: Int64) {
     guard timeoutSeconds > 0 else { return }
     deadline = Int64(clamping: Int128(latest) + Int128(timeoutSeconds) * 1_000_000_000)
   }
 
-  /// Starts a new timeout. Without `latest`, it waits for a stamp that proves the time.
+  /// Starts a new timeout. Without `latest`, it waits for a timestamp that proves the time.
   mutating func replaceTimeout(_ seconds: UInt32, at latest: Int64?) {
     (timeoutSeconds, deadline) = (seconds, .max)
     if let latest { startTimeout(at: latest) }
   }
 
-  /// Whether it is an open hold whose timeout has not started.
+  /// Whether the step is an open hold whose timeout has not started.
   var awaitsTime: Bool { isOpenHold && timeoutSeconds > 0 && deadline == .max }
 
-  /// Most bytes that ``write(to:)`` writes.
+  /// The maximum number of bytes that ``write(to:)`` writes.
   static var byteCountMax: Int {
     3 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 22
   }
@@ -108,7 +108,8 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
     output.integer(deadline)
   }
 
-  /// Appends it as in snapshots and results: u8 1, segment, revision, and ``write(to:)``.
+  /// Appends the facts as snapshots and results store them: u8 1, segment, revision, and
+  /// ``write(to:)``.
   func store(into writer: inout ByteWriter) {
     writer.append(atMost: 1 + 2 * ByteOutput.varintByteCountMax + Self.byteCountMax) { output in
       output.integer(UInt8(1))

@@ -23,7 +23,7 @@ final class StepSpill: Sendable {
   private static let cachedCountMax: Int = 64
   private static var stride: Int { MemoryLayout<StepFacts>.stride }
 
-  /// Number of chunks that stay in memory.
+  /// The number of chunks that stay in memory.
   let residentCountMax: Int
   private let storage: any DerivedFileStorage
   private let state: Mutex<State> = Mutex(State())
@@ -35,7 +35,7 @@ final class StepSpill: Sendable {
   /// Whether a read has failed, so that the ledger lacked facts.
   var isUnreadable: Bool { state.withLock { $0.isUnreadable } }
 
-  /// Writes facts, in their earlier slot if they fit. Nil if they must stay in memory.
+  /// Writes facts, in their earlier slot if they fit. Returns nil if they must stay in memory.
   func write(_ facts: [StepFacts], over earlier: Slot?) -> Slot? {
     state.withLock { state in
       guard !state.isUnwritable else { return nil }
@@ -60,7 +60,7 @@ final class StepSpill: Sendable {
     }
   }
 
-  /// The facts in a slot; none after a failure.
+  /// Returns the facts in a slot; none after a failure.
   func read(_ slot: Slot) -> [StepFacts] {
     state.withLock { state in
       if let known = state.cached[slot.start] { return known }

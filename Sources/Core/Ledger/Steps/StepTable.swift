@@ -4,22 +4,23 @@ import Bytes
 /// The facts of holds and captures, of the payments whose records do not state them, and of those
 /// that were refunded. A node keeps only those of open holds, and those that changed recently.
 struct StepTable: Sendable {
-  /// Number of facts from which a chunk takes no further event. An insertion moves the facts of one
-  /// chunk, and a change after ``image()`` copies them.
+  /// The number of facts from which a chunk takes no further event. An insertion moves the facts of
+  /// one chunk, and a change after ``image()`` copies them.
   static let fullCount = 1024
 
   /// All facts of some successive events. An image of the ledger shares it until it changes.
   private struct Chunk {
-    /// At most its first event, and after the events of the chunks before it.
+    /// A lower bound of the chunk's events, which is greater than all events of earlier chunks.
     var first: EventSequence
-    /// Ascending by id.
+    /// The chunk's facts, sorted by id.
     var facts: [StepFacts] = []
     var openHoldCount = 0
-    /// At most the least ``StepFacts/segment`` of the facts that are no open holds.
+    /// A lower bound of ``StepFacts/segment`` among the facts that are not open holds.
     var endedSegmentMin = UInt32.max
-    /// At least the greatest ``StepFacts/segment``.
+    /// An upper bound of ``StepFacts/segment`` among the chunk's facts.
     var segmentMax: UInt32 = 0
-    /// Where it was last written. While ``facts`` is empty, they are only there.
+    /// Where the chunk was last written in the spill file. While ``facts`` is empty, they are only
+    /// there.
     var slot: StepSpill.Slot?
 
     var isSpilled: Bool { slot != nil && facts.isEmpty }
@@ -45,28 +46,28 @@ struct StepTable: Sendable {
     }
   }
 
-  /// Ascending. None is empty.
+  /// The chunks, sorted by event. None is empty.
   private var chunks: [Chunk] = []
   /// The deadlines of the open holds, perhaps repeated, and some that have ended or were replaced.
   private var deadlines = DeadlineQueue()
-  /// The holds whose timeouts wait for a stamp that proves the time.
+  /// The holds whose timeouts wait for a timestamp that proves the time.
   private var unstarted: [StepID] = []
-  /// No earlier event has an open hold.
+  /// A lower bound of the events that have an open hold.
   private var firstOpen = EventSequence.zero
-  /// Number of facts.
+  /// The number of facts.
   private(set) var count = 0
   private(set) var openHoldCount = 0
   /// All that ended up to this segment has been evicted.
   private var evictedSegment: UInt32 = 0
-  /// Number of the steps with an ``EntryStep`` that moved money.
+  /// The number of the steps with an ``EntryStep`` that moved money.
   var movementCount: UInt64 = 0
 
-  /// Takes the older chunks of a report; nil in a node.
+  /// The temporary file for the older chunks in an audit report, or nil on a node.
   var spill: StepSpill?
   /// With a ``spill``: an event of each chunk in memory, in the order of their arrival.
   private var resident: [EventSequence] = []
 
-  /// A chunk with its facts.
+  /// Returns a chunk with its facts.
   private func loaded(_ chunk: Chunk) -> Chunk {
     guard chunk.isSpilled, let slot = chunk.slot, let spill else { return chunk }
     var whole: Chunk = chunk
@@ -85,7 +86,7 @@ struct StepTable: Sendable {
     resident.removeFirst(resident.count - spill.residentCountMax)
   }
 
-  /// The same facts, to be listed only. With a ``spill``, they are valid until the next batch.
+  /// Returns a read-only copy of the table. With a ``spill``, it is valid until the next batch.
   func image() -> StepTable {
     var image = StepTable()
     (image.chunks, image.count, image.movementCount) = (chunks, count, movementCount)
@@ -93,14 +94,14 @@ struct StepTable: Sendable {
     return image
   }
 
-  /// The chunk for the facts of an event; 0 also if there is none.
+  /// Returns the chunk for the facts of an event; 0 also if there is none.
   private func chunkPlace(_ sequence: EventSequence) -> Int {
-    // New facts belong to the last one.
+    // New facts belong to the last chunk.
     if let first = chunks.last?.first, first <= sequence { return chunks.count - 1 }
     return max(partition(chunks.count) { chunks[$0].first <= sequence } - 1, 0)
   }
 
-  /// The first facts from `id` on, if they are in its chunk.
+  /// Returns the first facts from `id` on, if they are in its chunk.
   private func first(from id: StepID) -> StepFacts? {
     let place = chunkPlace(id.sequence)
     guard place < chunks.count else { return nil }
@@ -111,12 +112,12 @@ struct StepTable: Sendable {
 
   subscript(id: StepID) -> StepFacts? { first(from: id).flatMap { $0.id == id ? $0 : nil } }
 
-  /// Whether there are facts of an event, or of a member of it.
+  /// Returns whether there are facts of an event, or of a member of it.
   func has(_ sequence: EventSequence) -> Bool {
     first(from: StepID(sequence, member: nil))?.id.sequence == sequence
   }
 
-  /// The facts of an event and of its members, in order.
+  /// Returns the facts of an event and of its members, in order.
   func all(of sequence: EventSequence) -> ArraySlice<StepFacts> {
     let id = StepID(sequence, member: nil)
     let place = chunkPlace(id.sequence)
@@ -129,7 +130,7 @@ struct StepTable: Sendable {
   /// All facts in the order of their ids, in parts.
   var parts: [[StepFacts]] { chunks.map { loaded($0).facts } }
 
-  /// The parts that have the facts which changed in a segment or later.
+  /// Returns the parts that have the facts which changed in a segment or later.
   func parts(changedFrom segment: UInt32) -> [[StepFacts]] {
     chunks.filter { $0.segmentMax >= segment }.map { chunk in
       chunk.isSpilled ? loaded(chunk).facts.filter { $0.segment >= segment } : chunk.facts
@@ -137,7 +138,7 @@ struct StepTable: Sendable {
   }
 
   /// Removes the facts that have not changed after a segment, except those of open holds. Stops
-  /// after `chunkCountMax` chunks; the next call goes on.
+  /// after `chunkCountMax` chunks; the next call continues.
   mutating func evict(through segment: UInt32, chunkCountMax: Int) {
     guard segment > evictedSegment else { return }
     let places = chunks.indices.filter { chunks[$0].endedSegmentMin <= segment }.prefix(
@@ -151,7 +152,7 @@ struct StepTable: Sendable {
     if places.count < chunkCountMax { evictedSegment = segment }
   }
 
-  /// The chunk that takes the facts of an event. It is made or split if necessary.
+  /// Returns the chunk that takes the facts of an event. It is made or split if necessary.
   private mutating func makeRoom(for sequence: EventSequence) -> Int {
     if chunks.isEmpty { insert(Chunk([], from: sequence), at: 0) }
     let place = chunkPlace(sequence)
@@ -215,7 +216,7 @@ struct StepTable: Sendable {
   }
 
   /// The open holds after `id` among about `visitedCountMax` facts, until `visit` returns false.
-  /// Returns the last id that it has passed; nil if there are no further facts.
+  /// Returns the last id that it has passed, or nil if there are no further facts.
   func visitOpenHolds(
     after id: StepID, visitedCountMax: Int, _ visit: (StepFacts) -> Bool
   ) -> StepID? {
@@ -236,7 +237,8 @@ struct StepTable: Sendable {
   /// The open holds whose timeouts wait.
   var unstartedHolds: [StepID] { unstarted.filter { self[$0]?.isOpenHold == true } }
 
-  /// Starts the timeouts that wait. `latest`: the latest that it can be now.
+  /// Starts the timeouts that were waiting for a trusted timestamp. `latest` is the upper bound of
+  /// the current time.
   mutating func startTimeouts(at latest: Int64) {
     guard !unstarted.isEmpty else { return }
     for id in unstarted {

@@ -20,35 +20,41 @@ public enum FeatureLevel {
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
-  /// Principals and API keys.
+  /// The level that adds principals and API keys.
   package static let access: Int64 = 2
-  /// Requests to raise the level, and version 12 of the peer protocol, which carries them.
+  /// The level that adds requests to raise the level, and version 12 of the peer protocol for them.
   package static let levelRequests: Int64 = 3
-  /// Long addresses and principals, and the longer changes of members that hold them.
+  /// The level that adds long addresses and principals, and the longer membership changes for them.
   package static let longTexts: Int64 = 4
-  /// All operations but plain payments, expiries, and their roles and rules.
+  /// The level that adds all operations other than plain payments, with expiries, roles and rules.
   package static let accounts: Int64 = 4
-  /// The tree of outcomes in checkpoints, and signatures under their first three lines alone.
+  /// The level that adds the tree of outcomes to checkpoints, and signatures of their first three
+  /// lines alone.
   package static let outcomes: Int64 = 5
-  /// Relays identify an event by its ``EventPosition``, and no longer by its sequence.
+  /// The level from which relays identify an event by its ``EventPosition`` instead of its
+  /// sequence.
   package static let markedIDs: Int64 = 6
-  /// Wide currencies, and amounts and limits from 2^63 on.
+  /// The level that adds wide currencies, and amounts and limits from 2^63 on.
   package static let wide: Int64 = 6
-  /// Checks, members of 0, and the texts of captures, voids and refunds.
+  /// The level that adds checks, legs of amount 0, and references and metadata on captures, voids
+  /// and refunds.
   package static let conditions: Int64 = 6
-  /// Value dates, the zone of the books, and closings.
+  /// The level that adds value dates, the time zone of the books, and period closings.
   package static let dates: Int64 = 6
-  /// The rule ``PolicyKey/duplicateWindowSeconds``.
+  /// The level that adds the rule ``PolicyKey/duplicateWindowSeconds``.
   package static let duplicateWindow: Int64 = 7
-  /// ``Rejection/originalMember`` in results and snapshots.
+  /// The level that adds ``Rejection/originalMember`` to results and snapshots.
   package static let originalMembers: Int64 = 7
-  /// ``ClosePeriod/unchangedSince``, and ``RecentBookings`` in snapshots and claims.
+  /// The level that adds ``ClosePeriod/unchangedSince``, and ``RecentBookings`` in snapshots and
+  /// claims.
   package static let checkedClosings: Int64 = 7
-  /// Snapshots without the list of the events that moved money.
+  /// The level from which snapshots omit the list of the events that moved money.
   package static let boundedSnapshots: Int64 = 7
-  /// ``AdjustHold``, forced postings with their role, and the state `receive_only`.
+  /// The level that adds ``AdjustHold``, forced postings with their role, and the state
+  /// `receive_only`.
   package static let cards: Int64 = 7
-  /// ``RestoreMark``, and the ``RestoreLineage`` in checkpoints, snapshots and claims.
+  /// The level that adds ``RestoreMark``, and the ``RestoreLineage`` in checkpoints, snapshots and
+  /// claims.
   package static let restoreMarks: Int64 = 8
   /// The level that adds ``SpendingLimit``, and the ``EraStarts`` in snapshots and claims.
   package static let spendingLimits: Int64 = 8
@@ -59,23 +65,24 @@ public enum FeatureLevel {
   /// The level that adds the role `open`.
   package static let openRole: Int64 = 8
 
-  /// The limits of addresses, names and principals, ascending, each with the level that allows it.
+  /// The limits of addresses, names and principals, in ascending order, each with the level that
+  /// allows it.
   private static let textLimits: [(byteCountMax: Int, level: Int64)] = [
     (ClusterMember.shortTextByteCountMax, first), (ClusterMember.addressByteCountMax, longTexts),
   ]
 
-  /// The level that an address, a name or a principal of this length needs. No level allows a text
-  /// above all limits.
+  /// Returns the level that an address, a name or a principal of this length needs. No level allows
+  /// a text above all limits.
   package static func ofText(byteCount: Int) -> Int64 {
     textLimits.first { byteCount <= $0.byteCountMax }?.level ?? current + 1
   }
 
-  /// The level that something with these parts needs: the highest of theirs.
+  /// Returns the level that something with these parts needs: the highest of theirs.
   package static func of(_ parts: some Sequence<some FeatureGated>) -> Int64 {
     parts.reduce(first) { max($0, $1.featureLevel) }
   }
 
-  /// The level that these addresses, names or principals need.
+  /// Returns the level that these addresses, names or principals need.
   package static func of(texts: String...) -> Int64 {
     ofText(byteCount: texts.map(\.utf8.count).max() ?? 0)
   }
@@ -135,7 +142,7 @@ extension ClusterMember: FeatureGated {
 }
 
 extension TransferView {
-  /// The lowest level of the log at which the payment may be logged.
+  /// Returns the lowest level of the log at which the payment may be logged.
   ///
   /// HAZARD: a payment in its usual form (``UsualPayment``) is never asked. That form must stay
   /// within the first level, or such a payment reaches a node that does not know it.

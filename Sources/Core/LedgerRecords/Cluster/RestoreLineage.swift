@@ -3,19 +3,19 @@ package import Bytes
 /// The restore marks in a log. Two lineages show whether one history continues the other, or
 /// whether they were restored separately.
 package struct RestoreLineage: Hashable, Sendable {
-  /// Most ids that a lineage keeps.
+  /// The maximum number of ids that a lineage keeps.
   package static let idCountMax: Int = 8
   private static let lineWord: String = "restore"
 
-  /// Number of marks in the log.
+  /// The number of marks in the log.
   package private(set) var count: UInt32 = 0
-  /// The event of the newest mark; zero if there is none.
+  /// The event of the newest mark, or zero if there is none.
   package private(set) var sequence: EventSequence = .zero
   /// The ids of the newest marks, the newest first. Invariant: at most ``count``, and at least one
   /// if that is not 0.
   package private(set) var ids: [UInt64] = []
 
-  /// The lineage of a log without marks.
+  /// Creates the lineage of a log without marks.
   package init() {}
 
   private init?(count: UInt32, sequence: UInt64, ids: [UInt64]) {
@@ -25,7 +25,7 @@ package struct RestoreLineage: Hashable, Sendable {
     (self.count, self.sequence, self.ids) = (count, EventSequence(sequence), ids)
   }
 
-  /// The lineage after a further mark.
+  /// Returns the lineage after a further mark.
   package func adding(_ mark: RestoreMark, at sequence: EventSequence) -> RestoreLineage {
     var next: RestoreLineage = self
     (next.count, next.sequence) = (max(count, count &+ 1), sequence)
@@ -40,20 +40,21 @@ package struct RestoreLineage: Hashable, Sendable {
     return short
   }
 
-  /// Whether this log has the newest mark of `other`, which is true if that has none. Nil if the
-  /// mark would be older than the ids that are kept.
+  /// Returns whether this log has the newest mark of `other`, which is true if that has none.
+  /// Returns nil if the mark would be older than the ids that are kept.
   package func contains(_ other: RestoreLineage) -> Bool? {
     guard let id = other.ids.first else { return true }
     guard count >= other.count else { return false }
     return ids.dropFirst(Int(count - other.count)).first.map { $0 == id }
   }
 
-  /// Whether this log is known to come from a later restore of the history that `other` has.
+  /// Returns whether this log is known to come from a later restore of the history that `other`
+  /// has.
   package func supersedes(_ other: RestoreLineage) -> Bool {
     count > other.count && contains(other) == true
   }
 
-  /// Names the newest mark, for people.
+  /// Names the newest mark, for display.
   package var words: String {
     ids.first.map { Self.words(id: $0, previous: ids.dropFirst().first) } ?? "no restore mark"
   }
@@ -65,14 +66,15 @@ package struct RestoreLineage: Hashable, Sendable {
 
   // MARK: Stored forms
 
-  /// The line of a checkpoint: `restore`, the count, the sequence and the ids. Nil without a mark.
+  /// The line of a checkpoint: `restore`, the count, the sequence and the ids. It is nil without a
+  /// mark.
   package var line: String? {
     guard count > 0 else { return nil }
     return ([Self.lineWord, "\(count)", "\(sequence.rawValue)"] + ids.map(RestoreMark.text))
       .joined(separator: " ")
   }
 
-  /// Finds the ``line`` among those of a checkpoint. Nil if it is malformed.
+  /// Finds the ``line`` among those of a checkpoint. Returns nil if it is malformed.
   package init?(among lines: [String]) {
     guard let line = lines.first(where: { $0.hasPrefix(Self.lineWord + " ") }) else {
       self.init()

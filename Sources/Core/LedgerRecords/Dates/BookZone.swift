@@ -2,11 +2,11 @@ package import Bytes
 
 /// A time zone with its offsets. The log has them, so no day depends on a host's table of zones.
 ///
-/// In a record: the name as u8 length and ASCII; the first offset; the number of changes; for each
-/// the seconds since the last one or since 1970, and the new offset. Offsets are zigzag varints,
-/// the other numbers varints.
+/// The record contains: the name as u8 length and ASCII; the first offset; the number of changes;
+/// for each the seconds since the last one or since 1970, and the new offset. Offsets are zigzag
+/// varints, the other numbers varints.
 package struct BookZone: Hashable, Sendable {
-  /// From a second since 1970 on, the zone is so many seconds ahead of UTC.
+  /// A change of the UTC offset: its time in seconds since 1970, and the new offset in seconds.
   package struct Change: Hashable, Sendable {
     package let second: Int64
     package let offset: Int
@@ -18,21 +18,21 @@ package struct BookZone: Hashable, Sendable {
   package static let ruleName = "books.zone"
   package static let utc = BookZone(checked: "UTC", offset: 0, changes: [])
   package static let changeCountMax = 2000
-  /// As in RFC 8536 §3.2.
+  /// The valid UTC offsets in seconds (RFC 8536 §3.2).
   private static let offsets = -89_999...93_599
 
-  /// As IANA has it.
+  /// The zone's IANA name.
   package let name: String
   /// The offset before the first change.
   private let offset: Int
-  /// Invariant: ascending, after the start of 1970.
+  /// The changes of the offset. Invariant: they are ascending, and after the start of 1970.
   private let changes: [Change]
 
   private init(checked name: String, offset: Int, changes: [Change]) {
     (self.name, self.offset, self.changes) = (name, offset, changes)
   }
 
-  /// Nil if a part is out of range, or if the changes do not ascend.
+  /// Returns nil if a part is out of range, or if the changes do not ascend.
   package init?(_ name: String, offset: Int, changes: [Change] = []) {
     let seconds = [0] + changes.map(\.second) + [1 << 34]
     guard Self.isName(name), changes.count <= Self.changeCountMax,
@@ -42,8 +42,8 @@ package struct BookZone: Hashable, Sendable {
     self.init(checked: name, offset: offset, changes: changes)
   }
 
-  /// Whether a text has 1 to 64 of the characters that names have. It can name no file outside a
-  /// directory.
+  /// Returns whether a text has 1 to 64 of the characters that names have. It can name no file
+  /// outside a directory.
   package static func isName(_ text: String) -> Bool {
     (1...64).contains(text.utf8.count)
       && !text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).contains(
@@ -59,12 +59,12 @@ package struct BookZone: Hashable, Sendable {
 
   private func offset(after count: Int) -> Int { count == 0 ? offset : changes[count - 1].offset }
 
-  /// The day of a time.
+  /// Returns the day of a time.
   package func day(at nanoseconds: Int64) -> Day {
     Day(at: nanoseconds, offset: offset(after: count(through: nanoseconds / 1_000_000_000)))
   }
 
-  /// The zone with only the changes that decide which times belong to these days.
+  /// Returns the zone with only the changes that decide which times belong to these days.
   package func limited(to days: ClosedRange<Day>) -> BookZone {
     let first = count(through: Int64(days.lowerBound.number - 2) * 86_400)
     let end = count(through: Int64(days.upperBound.number + 3) * 86_400)

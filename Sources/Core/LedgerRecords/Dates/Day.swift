@@ -2,11 +2,12 @@ import Bytes
 import HybridTime
 package import PlainText
 
-/// A day in the books, without a time or a zone. In a record: ``number`` as a zigzag varint.
+/// A day in the books, without a time or a zone. The record contains: ``number`` as a zigzag
+/// varint.
 package struct Day: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStringConvertible {
-  /// 1970-01-01. Nothing is dated earlier.
+  /// The earliest valid day, 1970-01-01.
   package static let first = Day(0)
-  /// 2261-12-31. Stamps end in the year after it.
+  /// The latest valid day, 2261-12-31. Timestamps overflow in the following year.
   package static let last = Day(106_650)
   package static let nanoseconds: Int64 = 86_400_000_000_000
 
@@ -15,12 +16,13 @@ package struct Day: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStrin
 
   package init(_ number: Int) { self.number = number }
 
-  /// The day of a time in UTC, from ``first`` to ``last``. `offset`: seconds to add to the time.
+  /// Creates the day of a time in UTC, from ``first`` to ``last``. `offset`: seconds to add to the
+  /// time.
   package init(at nanoseconds: Int64, offset: Int = 0) {
     number = min(max(Int(nanoseconds / 1_000_000_000) + offset, 0) / 86_400, Self.last.number)
   }
 
-  /// Reads `2026-11-30`; nil for other text, and outside ``first`` to ``last``.
+  /// Reads `2026-11-30`. Returns nil for other text, and outside ``first`` to ``last``.
   package init?(text: some Collection<UInt8>) {
     let parts = text.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
     guard parts.map(\.count) == [4, 2, 2], parts.joined().allSatisfy({ $0 &- 48 < 10 }) else {
@@ -36,7 +38,7 @@ package struct Day: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStrin
   package static func < (left: Day, right: Day) -> Bool { left.number < right.number }
   package static func + (day: Day, count: Int) -> Day { Day(day.number + count) }
 
-  /// When it begins in UTC, nanoseconds since 1970.
+  /// When the day begins in UTC, in nanoseconds since 1970.
   package var start: Int64 { Int64(number) * Self.nanoseconds }
 
   package var description: String { String(TimeText.text(nanoseconds: start).prefix(10)) }

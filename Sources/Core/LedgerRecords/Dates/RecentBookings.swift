@@ -1,10 +1,10 @@
 package import Bytes
 
-/// How far back money was booked after a given event. With it the ledger can reject a closing
-/// whose figures have changed since its client saw them, although it keeps no sums by day.
+/// How far back money was booked after a given event. With it the ledger can reject a closing whose
+/// figures have changed since its client saw them, although it keeps no sums by day.
 ///
 /// It never misses a change. It may report one falsely for an event that is more than two days old,
-/// or if a batch moves money and also has another event that was stamped before midnight.
+/// or if a batch moves money and also has another event that was timestamped before midnight.
 package struct RecentBookings: Hashable, Sendable {
   /// Days begin at a full quarter of an hour in every present zone.
   private static let quarterNanoseconds: Int64 = 900_000_000_000
@@ -14,7 +14,7 @@ package struct RecentBookings: Hashable, Sendable {
   /// The earliest times in the batches that moved money, in quarters of an hour.
   private var quarters: SuffixMinimum
 
-  /// Up to this event, anything may have been booked on any day.
+  /// Starts tracking after an event. Up to that event, anything may have been booked on any day.
   init(unknownThrough sequence: EventSequence) {
     (days, quarters) = (SuffixMinimum(at: sequence), SuffixMinimum(at: sequence))
   }
@@ -23,12 +23,13 @@ package struct RecentBookings: Hashable, Sendable {
     days.append(UInt32(valueDate.number), at: sequence, countMax: 512)
   }
 
-  /// `time`: corrected time, nanoseconds since 1970.
+  /// Records that money has moved. `time` is the corrected time in nanoseconds since 1970.
   package mutating func note(time: Int64, at sequence: EventSequence) {
     quarters.append(UInt32(clamping: time / Self.quarterNanoseconds), at: sequence, countMax: 256)
   }
 
-  /// Whether an event after `sequence` may have changed the days up to the last one of a closing.
+  /// Returns whether an event after `sequence` may have changed the days up to the last one of a
+  /// closing.
   package func mayHaveChanged(_ closing: ClosePeriod, after sequence: EventSequence) -> Bool {
     if let day = days.minimum(after: sequence), day <= closing.through.number { return true }
     guard let quarter = quarters.minimum(after: sequence) else { return false }
@@ -36,7 +37,8 @@ package struct RecentBookings: Hashable, Sendable {
     return closing.zone.day(at: time) <= closing.through
   }
 
-  /// For the days and then the quarters: a varint count, and so many u32 values with u64 sequences.
+  /// For the days and then the quarters: a varint count, and this many u32 values with u64
+  /// sequences.
   func encode(into writer: inout ByteWriter) {
     for part in [days, quarters] {
       writer.varint(UInt64(part.earlier.count + 1))
@@ -62,7 +64,8 @@ private struct SuffixMinimum: Hashable, Sendable {
 
   /// The values that are less than all later ones, in order.
   private(set) var earlier: [Mark] = []
-  /// It changes with nearly every batch, which must not copy the array.
+  /// The newest value. It is stored separately because it changes with nearly every batch, which
+  /// must not copy the array.
   private(set) var last: Mark
 
   init(at sequence: EventSequence) { last = Mark(value: 0, sequence: sequence) }
@@ -79,7 +82,8 @@ private struct SuffixMinimum: Hashable, Sendable {
     last = mark
   }
 
-  /// Beyond `countMax` marks the two oldest become one, which can only lower a minimum.
+  /// Appends a value. Beyond `countMax` values the two oldest are merged, which can only lower a
+  /// minimum.
   mutating func append(_ value: UInt32, at sequence: EventSequence, countMax: Int) {
     if last.value < value { earlier.append(last) }
     while let mark = earlier.last, mark.value >= value { earlier.removeLast() }

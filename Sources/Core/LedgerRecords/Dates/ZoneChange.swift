@@ -4,9 +4,9 @@ package import PlainText
 
 /// A new value of the rule `books.zone`, valid from the next batch on.
 ///
-/// Record: the leader's stamp, then the ``BookZone``.
+/// The record contains: the leader's timestamp, then the ``BookZone``.
 public struct ZoneChange: Hashable, Sendable {
-  /// The leader that wrote it, and when.
+  /// The leader that wrote the record, and when.
   public let stamp: Stamp
   package let zone: BookZone
 

@@ -1,14 +1,13 @@
 /// A name and a currency, which together identify an account.
 package struct AccountKey: Hashable, Sendable, Comparable {
-  /// Most accounts a ledger can hold.
+  /// The maximum number of accounts a ledger can hold.
   package static let countMax = 1 << 30
 
-  /// UTF-8, as returned by ``NameText/accountName(_:)``.
+  /// The account's name in UTF-8, as ``NameText/accountName(_:)`` returns it.
   package let name: [UInt8]
-  /// The currency.
   package let currency: Currency
 
-  /// A key from its parts.
+  /// Creates a key from its parts.
   package init(name: [UInt8], currency: Currency) {
     self.name = name
     self.currency = currency

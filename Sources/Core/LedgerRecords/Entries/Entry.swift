@@ -9,19 +9,19 @@ package import PlainText
 @usableFromInline package struct AccountSums: Hashable, Sendable, BitwiseCopyable {
   /// Received − sent.
   @usableFromInline package var balance: Int128 = 0
-  /// Sum of the credits.
+  /// The sum of the credits.
   @usableFromInline package var received: Int128 = 0
-  /// Number of entries, and so the number of the last one.
+  /// The number of entries, and so the number of the last one.
   @usableFromInline package var entryCount: UInt64 = 0
   /// What open holds have reserved for the account.
   @usableFromInline package var heldIn: Int128 = 0
   /// What open holds have reserved of the account's money.
   @usableFromInline package var heldOut: Int128 = 0
 
-  /// The sums of an account without entries.
+  /// Creates the sums of an account without entries.
   @inlinable package init() {}
 
-  /// Sum of the debits.
+  /// The sum of the debits.
   @inlinable package var sent: Int128 { received &- balance }
   /// The balance without what is reserved.
   @inlinable @inline(__always) package var available: Int128 { balance &- heldOut }
@@ -66,15 +66,15 @@ package import PlainText
 
 /// The change of one account by one operation.
 @usableFromInline package struct Entry: Hashable, Sendable, BitwiseCopyable {
-  /// The account's sums after it.
+  /// The account's sums after the entry.
   @usableFromInline package let sums: AccountSums
   /// The event of the operation.
   @usableFromInline package let sequence: EventSequence
   /// What moved, zero or more.
   @usableFromInline package let minorUnits: Int128
-  /// The direction.
+  /// Whether the entry is a debit or a credit.
   @usableFromInline package let side: EntrySide
-  /// Nil if the step is a payment that is no member of a group.
+  /// The details of the entry's step, or nil for a payment outside a group.
   @usableFromInline package var step: EntryStep?
 
   @inlinable package init(
@@ -88,17 +88,17 @@ package import PlainText
     self.step = step
   }
 
-  /// What its step does.
+  /// What the entry's step does.
   @inlinable package var type: StepType { step?.type ?? .payment }
-  /// The `amount` in answers about its step: what that moved, reserved or released, minor units.
-  /// Of an adjustment it is the hold's total.
+  /// The `amount` in responses about the entry's step: what that moved, reserved or released, in
+  /// minor units. Of an adjustment it is the hold's total.
   @inlinable package var statedUnits: Int128 {
     guard let step, !step.type.movesMoney else { return minorUnits }
     return step.type == .adjustHold
       ? step.holdTotal : Int128(truncatingIfNeeded: step.heldChange.magnitude)
   }
 
-  /// The account's sums before it.
+  /// The account's sums before the entry.
   @inlinable package var sumsBefore: AccountSums {
     var before = sums
     before.post(side, 0 &- minorUnits)
@@ -108,32 +108,34 @@ package import PlainText
     return before
   }
 
-  /// The entry that its step makes on one side, in an account with the sums `before`.
+  /// Returns the entry that the entry's step makes on one side, in an account with the sums
+  /// `before`.
   package func repeated(on side: EntrySide, after before: AccountSums) -> Entry {
     var sums = before
     sums.post(side, minorUnits, step)
     return Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
   }
 
-  /// The credit of a plain payment, with sums that mean nothing.
+  /// Returns the credit of a plain payment, with sums that mean nothing.
   package static func credit(_ minorUnits: Int128, at sequence: EventSequence) -> Entry {
     Entry(sums: AccountSums(), sequence: sequence, minorUnits: minorUnits, side: .credit)
   }
 
   /// An account numbers its entries 1, 2, 3, … without gaps.
   @inlinable package var number: UInt64 { sums.entryCount }
-  /// The signed change of the balance, minor units.
+  /// The signed change of the balance, in minor units.
   package var change: Int128 { side == .credit ? minorUnits : 0 &- minorUnits }
 }
 
 /// What the record of an entry's operation does not say of the entry's step.
 @usableFromInline package struct EntryStep: Hashable, Sendable, BitwiseCopyable {
-  /// Most bytes in a row. ``holdTotal`` takes the room that its entry's amount of 0 leaves.
+  /// The maximum number of bytes in a row. ``holdTotal`` takes the room that its entry's amount of
+  /// 0 leaves.
   @inlinable package static var byteCountMax: Int { 12 + ByteOutput.varint128ByteCountMax }
 
-  /// The change of the sender's `held_out` and of the receiver's `held_in`, minor units.
+  /// The change of the sender's `held_out` and of the receiver's `held_in`, in minor units.
   @usableFromInline package let heldChange: Int128
-  /// Of an adjustment: the hold's amount after it, minor units. Otherwise 0.
+  /// For an adjustment: the hold's amount after it, in minor units. Otherwise 0.
   @usableFromInline package let holdTotal: Int128
   @usableFromInline let senderNumber, receiverNumber: UInt32
   /// What the step does.
@@ -153,7 +155,7 @@ package import PlainText
   @inlinable package var sender: Int { Int(senderNumber) }
   /// The number of the account with the credit.
   @inlinable package var receiver: Int { Int(receiverNumber) }
-  /// The position in its group of the member that made the step; nil outside a group.
+  /// The position in its group of the member that made the step, or nil outside a group.
   @inlinable package var member: Int? { memberMark == 0 ? nil : Int(memberMark) - 1 }
 
   /// Writes what marks its row in a list of payments: `operation_type`, and `member` in a group.
@@ -193,14 +195,13 @@ package import PlainText
 
 /// An entry with the accounts of its step.
 package struct NamedEntry: Hashable, Sendable {
-  /// The entry.
   package let entry: Entry
   /// The account with the step's debit.
   package let sender: AccountKey
   /// The account with the step's credit.
   package let receiver: AccountKey
 
-  /// An entry with its accounts.
+  /// Creates an entry with its accounts.
   package init(_ entry: Entry, sender: AccountKey, receiver: AccountKey) {
     (self.entry, self.sender, self.receiver) = (entry, sender, receiver)
   }
@@ -210,6 +211,6 @@ package struct NamedEntry: Hashable, Sendable {
   /// The account that has the step's other entry.
   package var otherAccount: AccountKey { entry.side == .debit ? receiver : sender }
 
-  /// Whether one of the step's accounts has this name.
+  /// Returns whether one of the step's accounts has this name.
   package func concerns(_ name: [UInt8]) -> Bool { sender.name == name || receiver.name == name }
 }

@@ -18,7 +18,7 @@ public import Bytes
   /// Changes what a hold reserves, or its timeout.
   case adjustHold
 
-  /// `type` in answers.
+  /// The value of the field `type` in responses.
   package var name: String {
     switch self {
     case .payment: "payment"
@@ -37,22 +37,23 @@ public import Bytes
   }
 }
 
-/// An operation of the log, or a member of a group. Ordered as in the log.
+/// An operation of the log, or a leg of a group. Ordered as in the log.
 @usableFromInline package struct StepID: Hashable, Sendable, Comparable, BitwiseCopyable {
-  /// The event above seven bits, and in these 0, or 1 + the member.
+  /// The event's sequence shifted left by seven bits. The low bits are 0 for a whole operation, or
+  /// 1 + the position of a leg.
   @usableFromInline package let rawValue: UInt64
 
-  /// The id with these bits.
+  /// Creates the id with these bits.
   @inlinable package init(rawValue: UInt64) { self.rawValue = rawValue }
 
-  /// The operation of an event, or a member of it.
+  /// Creates the operation of an event, or a member of it.
   @inlinable package init(_ sequence: EventSequence, member: Int?) {
     rawValue = sequence.rawValue << 7 | UInt64(member.map { $0 + 1 } ?? 0)
   }
 
-  /// The event.
+  /// The sequence number of the step's event.
   @inlinable package var sequence: EventSequence { EventSequence(rawValue >> 7) }
-  /// The position in its group; nil if it is no member of one.
+  /// The position in the step's group, or nil if it is not a member of one.
   @inlinable package var member: Int? { rawValue & 127 == 0 ? nil : Int(rawValue & 127) - 1 }
 
   /// Orders as in the log.

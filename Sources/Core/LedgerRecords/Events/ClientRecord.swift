@@ -1,8 +1,8 @@
 package import Bytes
 package import HybridTime
 
-/// What all records of clients have: a stamp, a transaction id, a fingerprint and a feature level.
-/// Replication needs no more of them. The record is read in place.
+/// What all records of clients have: a timestamp, a transaction id, a fingerprint and a feature
+/// level. Replication needs no more of them. The record is read in place.
 package struct ClientRecord: Sendable {
   private enum Form {
     case plain(TransferView)
@@ -11,7 +11,7 @@ package struct ClientRecord: Sendable {
 
   private let form: Form
 
-  /// Reads and checks the whole record; nil if no client sent it.
+  /// Reads and checks the whole record. Returns nil if no client sent it.
   @inline(__always)
   package init?(_ record: Record, in bytes: borrowing RawSpan) throws(DecodeError) {
     if record.kind == .payment {
@@ -23,7 +23,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// The node that accepted it, and when.
+  /// The node that accepted the record, and when.
   package var stamp: Stamp {
     switch form {
     case .plain(let payment): payment.stamp
@@ -31,7 +31,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// The transaction id.
+  /// Returns the transaction id.
   package func id(in bytes: borrowing RawSpan) -> TransactionID {
     switch form {
     case .plain(let payment): payment.id(in: bytes)
@@ -39,7 +39,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// Whether the record has this transaction id.
+  /// Returns whether the record has this transaction id.
   package func has(_ id: TransactionID, in bytes: borrowing RawSpan) -> Bool {
     switch form {
     case .plain(let payment): payment.has(id, in: bytes)
@@ -47,7 +47,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// The lowest level of the log at which the record may be logged.
+  /// Returns the lowest level of the log at which the record may be logged.
   package func featureLevel(in bytes: borrowing RawSpan) -> Int64 {
     switch form {
     case .plain(let payment): payment.featureLevel(in: bytes)
@@ -55,7 +55,8 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// Two records with one id ask for the same only if their fingerprints are equal.
+  /// Returns a hash of the request's contents. Two records with one id are the same request only if
+  /// their fingerprints are equal.
   package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
     switch form {
     case .plain(let payment): payment.fingerprint(in: bytes)
@@ -63,7 +64,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// Whether it names an account with this name (UTF-8).
+  /// Returns whether the record names an account with this name (UTF-8).
   package func concerns(_ name: [UInt8], in bytes: borrowing RawSpan) -> Bool {
     switch form {
     case .plain(let payment): payment.concerns(name, in: bytes)
@@ -71,7 +72,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// The operation, copied out of the records.
+  /// Returns the operation, copied out of the records.
   package func operation(in bytes: borrowing RawSpan) -> ClientOperation {
     switch form {
     case .plain(let payment): ClientOperation(payment.draft(in: bytes))
@@ -87,7 +88,7 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// The ids and fingerprints of the clients' records in `records`, in order.
+  /// Returns the ids and fingerprints of the clients' records in `records`, in order.
   package static func identities(in records: borrowing RawSpan) -> [SubmittedRecords.Identity] {
     var identities: [SubmittedRecords.Identity] = []
     var cursor = RecordCursor(records)

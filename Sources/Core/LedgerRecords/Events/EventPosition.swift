@@ -9,16 +9,16 @@ package struct EventPosition: Hashable, Sendable, LosslessStringConvertible {
   /// for all events up to there. Without one, the position fits any log.
   package let mark: UInt64?
 
-  /// Before the first event.
+  /// The position before the first event.
   package static let start = EventPosition(.zero)
 
-  /// Precondition: a position before the first event has no mark.
+  /// Creates a position. Precondition: one before the first event has no mark.
   package init(_ sequence: EventSequence, mark: UInt64? = nil) {
     precondition(sequence > .zero || mark == nil, "the start is that of every log")
     (self.sequence, self.mark) = (sequence, mark)
   }
 
-  /// Nil unless the text is a whole number, or that with `-` and 16 hexadecimal digits.
+  /// Returns nil unless the text is a whole number, or that with `-` and 16 hexadecimal digits.
   package init?(_ text: String) {
     let parts = text.utf8.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
     guard let number = UInt64(String(decoding: parts[0], as: UTF8.self)) else { return nil }
@@ -37,12 +37,12 @@ package struct EventPosition: Hashable, Sendable, LosslessStringConvertible {
     "\(sequence.rawValue)" + (mark.map { "-" + Self.text(ofMark: $0) } ?? "")
   }
 
-  /// The first 8 bytes of a batch's hash.
+  /// Returns the first 8 bytes of a batch's hash.
   package static func mark(of hash: Digest256) -> UInt64 {
     hash.bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
   }
 
-  /// A mark as 16 hexadecimal digits.
+  /// Returns a mark as 16 hexadecimal digits.
   package static func text(ofMark mark: UInt64) -> String {
     let digits = String(mark, radix: 16)
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits

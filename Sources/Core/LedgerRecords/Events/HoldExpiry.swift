@@ -12,10 +12,9 @@ package import PlainText
 public struct HoldExpiry: Hashable, Sendable {
   /// The leader, and when it wrote this.
   public let stamp: Stamp
-  /// The hold.
   package let hold: StepID
 
-  /// An expiry from its parts.
+  /// Creates an expiry from its parts.
   package init(stamp: Stamp, hold: StepID) { (self.stamp, self.hold) = (stamp, hold) }
 }
 

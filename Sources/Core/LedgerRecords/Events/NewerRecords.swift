@@ -1,7 +1,7 @@
 package import Bytes
 
 extension DecodeError {
-  /// What shows that a newer version wrote the record, as a clause; nil if nothing does.
+  /// What shows that a newer version wrote the record, as a clause, or nil if nothing does.
   ///
   /// Records are decoded only after their hash was verified. So a number that this version does not
   /// know, in a field that later versions extend, is not damage.

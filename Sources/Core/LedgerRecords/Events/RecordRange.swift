@@ -4,16 +4,16 @@ public struct RecordRange: Sendable, BitwiseCopyable {
   @usableFromInline let start: UInt32
   @usableFromInline let byteCount: UInt32
 
-  /// An empty one by default.
+  /// Creates a range, which is empty by default.
   @inlinable @inline(__always) public init(_ range: Range<Int> = 0..<0) {
     start = UInt32(truncatingIfNeeded: range.lowerBound)
     byteCount = UInt32(truncatingIfNeeded: range.upperBound &- range.lowerBound)
   }
 
-  /// Number of bytes.
+  /// The number of bytes.
   @inlinable @inline(__always) public var count: Int { Int(byteCount) }
 
-  /// Whether it has no bytes.
+  /// Whether the range has no bytes.
   @inlinable @inline(__always) public var isEmpty: Bool { byteCount == 0 }
 
   /// The offsets.
@@ -21,7 +21,7 @@ public struct RecordRange: Sendable, BitwiseCopyable {
     Range(uncheckedBounds: (Int(start), Int(start) &+ count))
   }
 
-  /// A copy of the bytes.
+  /// Returns a copy of the bytes.
   @inlinable public func array(in records: borrowing RawSpan) -> [UInt8] {
     records.extracting(range).withUnsafeBytes { [UInt8]($0) }
   }

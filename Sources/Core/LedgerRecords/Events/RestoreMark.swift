@@ -11,11 +11,11 @@ package import PlainText
 /// | id | u64, not 0 |
 /// | previous | u64, 0 for the first mark |
 public struct RestoreMark: Hashable, Sendable {
-  /// The leader that wrote it, and when.
+  /// The leader that wrote the mark, and the time at which it did.
   public let stamp: Stamp
-  /// A random number other than 0.
+  /// The mark's id, a random number other than 0.
   public let id: UInt64
-  /// The id of the mark before this one in the log; nil for the first.
+  /// The id of the mark before this one in the log, or nil for the first.
   public let previous: UInt64?
 
   package init(stamp: Stamp, id: UInt64, previous: UInt64?) {
@@ -23,7 +23,7 @@ public struct RestoreMark: Hashable, Sendable {
     (self.stamp, self.id, self.previous) = (stamp, id, previous)
   }
 
-  /// An id as 16 hexadecimal digits.
+  /// Returns an id as 16 hexadecimal digits.
   package static func text(of id: UInt64) -> String {
     let digits: String = String(id, radix: 16)
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits

@@ -1,14 +1,15 @@
-/// The time with which an id begins. It is a function of the id alone, so ids with different times
-/// are different, whether or not they are true.
+/// The time that an id such as a UUIDv7 or a ULID begins with. It depends on the id alone, so two
+/// ids with different times are different ids, even if the times are wrong.
 @usableFromInline package struct IDTime: Sendable {
   /// Milliseconds since 1970 in the top 48 bits.
   @usableFromInline package let value: UInt64
   @usableFromInline package let isText: Bool
 
-  /// The times that count in a text: from 2004 to 2109. Few random texts have one.
+  /// The range of times that are accepted in a text id, from 2004 to 2109. Few random texts happen
+  /// to contain one.
   package static var millisecondsPlausible: Range<UInt64> { 1 << 40..<1 << 42 }
 
-  /// Of the compact id with this upper half.
+  /// Takes the time from the upper half of a compact id.
   @inlinable @inline(__always)
   package init(compact high: UInt64) { (value, isText) = (high, false) }
 
@@ -19,8 +20,8 @@
     }
   }
 
-  /// Of a text that ends with a UUID of version 7 (RFC 9562 §5.7), with or without hyphens, or with
-  /// a ULID; in either case of letters. Nil for other texts.
+  /// Takes the time from a text that ends with a UUID of version 7 (RFC 9562 §5.7), with or without
+  /// hyphens, or with a ULID, in upper or lower case. Returns nil for other texts.
   @inline(__always)
   package init?(text: borrowing RawSpan) {
     let end = text.byteCount
@@ -44,7 +45,7 @@
     (value, isText) = (time << 16, true)
   }
 
-  /// The value of hexadecimal digits (4 bits) or Crockford's (5 bits), without hyphens.
+  /// Returns the value of hexadecimal digits (4 bits) or Crockford's (5 bits), without hyphens.
   private static func number(
     _ range: Range<Int>, in text: borrowing RawSpan, bitCount: UInt64
   ) -> UInt64? {

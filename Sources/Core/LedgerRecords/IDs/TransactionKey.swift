@@ -4,7 +4,8 @@ import Bytes
 @usableFromInline package struct TransactionKey: Hashable, Sendable, BitwiseCopyable {
   @usableFromInline package var high: UInt64
   @usableFromInline package var low: UInt64
-  /// True if the bits stand for a text id (``init(text:)``); false if they are a compact id.
+  /// `isText` is true if the bits stand for a text id (``init(text:)``); false if they are a
+  /// compact id.
   @usableFromInline package var isText: Bool
 
   @inlinable @inline(__always)
@@ -16,7 +17,7 @@ import Bytes
     }
   }
 
-  /// Reads only the id from what follows a checked payment's stamp (``Payment``).
+  /// Reads only the id from what follows a checked payment's timestamp (``Payment``).
   @inline(__always)
   static func timed(
     payload: ByteReader, flags: UInt8, in bytes: borrowing RawSpan
@@ -51,7 +52,8 @@ import Bytes
   /// The bit of ``low`` that is set in the key of a UUID, and in no other key of a text.
   private static var uuidBit: UInt64 { 8 }
 
-  /// The key of a text: the digits of a UUID in lower case, or else 127 bits of its SHA-256.
+  /// Creates the key of a text: the digits of a UUID in lower case, or else 127 bits of its
+  /// SHA-256.
   @usableFromInline package init(text: borrowing RawSpan) {
     isText = true
     if let digits = Self.uuidDigits(text) {
@@ -66,8 +68,8 @@ import Bytes
     }
   }
 
-  /// All 32 digits of a UUID of the usual variants (RFC 9562 §4.1), interleaved; nil for other
-  /// text.
+  /// Returns all 32 digits of a UUID of the usual variants (RFC 9562 §4.1), interleaved, or nil for
+  /// other text.
   @inline(__always)
   private static func uuidDigits(_ text: borrowing RawSpan) -> (UInt64, UInt64)? {
     guard text.byteCount == 36 else { return nil }
@@ -82,7 +84,8 @@ import Bytes
       faults |= ((first ^ 0x2d) | (second ^ 0x2d)) & 0xff
       return first >> 8 & 0xffff_ffff | (second >> 8) << 32
     }
-    /// The values of eight digits. They are digits only if they would be written so.
+    /// Returns the values of eight hexadecimal digits. The caller checks that the characters were
+    /// digits by formatting the values again.
     func values(_ word: UInt64) -> UInt64 {
       let values = (word & (ones &* 15) &+ (word >> 6 & ones) &* 9) & (ones &* 15)
       faults |= word ^ (values &+ ones &* 0x30 &+ ((values &+ ones &* 6) >> 4 & ones) &* 39)
@@ -93,7 +96,7 @@ import Bytes
     return faults == 0 && low & uuidBit != 0 ? (high, low) : nil
   }
 
-  /// The key's position in tables with this seed: a 64-bit hash.
+  /// Returns the key's position in tables with this seed: a 64-bit hash.
   @inlinable @inline(__always)
   package func position(seed: UInt64) -> UInt64 {
     let domain: UInt64 = isText ? HashMixer.multiplier2 : 0

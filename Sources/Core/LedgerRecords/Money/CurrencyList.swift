@@ -1,9 +1,9 @@
 package import Bytes
 
-/// Currencies with different codes, ascending.
+/// A list of currencies with distinct codes, sorted by code.
 package struct CurrencyList: Hashable, Sendable {
   package private(set) var all: [Currency] = []
-  /// Number of the wide ones.
+  /// The number of wide currencies in the list.
   package private(set) var wideCount = 0
 
   package init(_ currencies: [Currency] = []) {
@@ -15,13 +15,14 @@ package struct CurrencyList: Hashable, Sendable {
     return partition(all.count) { all[$0].codeBits < bits }
   }
 
-  /// The one with the code of `currency`. It may have other decimals.
+  /// Returns the listed currency with the same code as `currency`. It may have a different number
+  /// of decimals.
   package subscript(like currency: Currency) -> Currency? {
     let place = place(of: currency)
     return place < all.count && all[place].codeBits == currency.codeBits ? all[place] : nil
   }
 
-  /// The one with this code.
+  /// Returns the listed currency with this code.
   package subscript(code code: some Collection<UInt8>) -> Currency? {
     Currency(code: code, exponent: 0).flatMap { self[like: $0] }
   }
@@ -80,7 +81,8 @@ extension ByteReader {
     return currency
   }
 
-  /// Nil also for a narrow currency, which has another form.
+  /// Reads a wide currency. Returns nil for a narrow currency too, because that has a different
+  /// encoding.
   private static func wide(
     _ code: Range<Int>, _ exponent: Int, in bytes: borrowing RawSpan
   ) -> Currency? {

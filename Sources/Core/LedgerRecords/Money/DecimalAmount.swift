@@ -3,15 +3,15 @@ import PlainText
 
 /// An amount without a currency: digits × 10^scale. Equal amounts have equal parts.
 ///
-/// In a record: the digits as a varint, the scale as a zigzag varint.
+/// The record contains: the digits as a varint, the scale as a zigzag varint.
 @usableFromInline package struct DecimalAmount: Hashable, Sendable, BitwiseCopyable {
   static let scales = -18...30
 
-  /// Invariant: no multiple of ten.
+  /// Invariant: `digits` is not a multiple of ten.
   private let digits: Int128
   private let scale: Int8
 
-  /// The amount of so many minor units, at least 1, of a currency with so many decimals.
+  /// Creates an amount from at least 1 minor unit and the number of decimals of its currency.
   package init(minorUnits: Int128, decimals: Int) {
     precondition(minorUnits > 0)
     var (digits, scale) = (minorUnits, -decimals)
@@ -39,13 +39,15 @@ import PlainText
     else { throw .invalidField("operation.amount", offset: reader.offset) }
   }
 
-  /// Whether it needs ``FeatureLevel/wide``.
+  /// Whether the amount needs ``FeatureLevel/wide``.
   var isWide: Bool { digits > Int128(Int64.max) || scale > 18 }
 
-  /// Whether some currency has so many minor units, or an earlier level allows it.
+  /// Whether the amount fits the limits of at least one currency, or was allowed at an earlier
+  /// feature level.
   private var isPossible: Bool { !isWide || scaled(by: Int(scale)) <= Amount.minorUnitsMax }
 
-  /// The digits times 10^`power` if that is positive; 1 more than any amount if they are more.
+  /// Returns the digits multiplied by 10^`power`, if the power is positive. A result that is too
+  /// large becomes the maximum amount plus 1.
   private func scaled(by power: Int) -> Int128 {
     let beyond = Amount.minorUnitsMax + 1
     return (0..<max(power, 0)).reduce(min(digits, beyond)) { units, _ in min(units &* 10, beyond) }
@@ -56,13 +58,14 @@ import PlainText
     writer.signedVarint(Int64(scale))
   }
 
-  /// The minor units in a currency, or 10^30 + 1 if they are more; nil if it has too few decimals.
+  /// Converts the amount to minor units of a currency, capped at 10^30 + 1. Returns nil if the
+  /// currency has too few decimals.
   package func minorUnits(of currency: Currency) -> Int128? {
     let power = Int(scale) + currency.exponent
     return power < 0 ? nil : scaled(by: power)
   }
 
-  /// The same without the decimals that the currency lacks.
+  /// Converts the amount to minor units, and drops the decimals that the currency lacks.
   func wholeMinorUnits(of currency: Currency) -> Int128 {
     minorUnits(of: currency)
       ?? (Int(scale) + currency.exponent..<0).reduce(digits) { units, _ in
@@ -70,7 +73,7 @@ import PlainText
       }
   }
 
-  /// As a JSON number.
+  /// The amount, formatted as a JSON number.
   package var text: String {
     var text: [UInt8] = []
     let scale = Int(scale)

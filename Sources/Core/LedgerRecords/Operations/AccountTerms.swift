@@ -1,30 +1,30 @@
 public import Bytes
 
-/// The least that an account must keep available.
+/// The lowest available balance that an account may have.
 package enum AccountFloor: Hashable, Sendable {
-  /// Zero if the rule `accounts.overdraft` is `no`; otherwise there is no limit.
+  /// The floor is zero if the rule `accounts.overdraft` is `no`. Otherwise there is no floor.
   case byRule
-  /// No limit, whatever the rule says.
+  /// There is no floor, regardless of the rule.
   case unlimited
-  /// So many minor units. Below zero it is a credit line.
+  /// A floor in minor units. A negative floor is a credit line.
   case amount(Int128)
 
-  /// Its amount, if it has one.
+  /// The floor's amount, if it has one.
   package var minorUnits: Int128? { if case .amount(let units) = self { units } else { nil } }
 }
 
 /// Whether an account takes part in payments. The raw value is its number in the log.
 @usableFromInline package enum AccountStatus: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// It does.
+  /// The account can send and receive money.
   case open
-  /// It does not, and may have a balance.
+  /// The account can neither send nor receive money, and may have a balance.
   case frozen
-  /// It does not, and has no balance.
+  /// The account can neither send nor receive money, and has no balance.
   case closed
   /// Money may arrive, and leaves only through the captures of open holds.
   case receiveOnly
 
-  /// Its name in requests and answers.
+  /// The status's name in requests and responses.
   package var name: String {
     switch self {
     case .open: "open"
@@ -35,15 +35,16 @@ package enum AccountFloor: Hashable, Sendable {
   }
 }
 
-/// What `open_account` and `change_account` set. An account that a payment opened has the defaults.
+/// The properties of an account that `open_account` and `change_account` set. An account that a
+/// payment opened has the defaults.
 @usableFromInline package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
   /// The amounts of the limits; 0 where there is none.
   @usableFromInline package var floorUnits: Int128 = 0, ceilingUnits: Int128 = 0
-  /// 1 after opening; each applied change adds 1.
+  /// The version is 1 when the account is opened, and each applied change adds 1.
   @usableFromInline package var version: UInt64 = 1
-  /// The event whose record has the account's metadata; zero if it has none.
+  /// The event whose record has the account's metadata, or zero if it has none.
   @usableFromInline package var metadataSequence: EventSequence
-  /// Whether it takes part in payments.
+  /// Whether the account takes part in payments.
   @usableFromInline package var status = AccountStatus.open
   @usableFromInline package var hasFloor = false, isUnlimited = false, hasCeiling = false
 
@@ -58,13 +59,13 @@ package enum AccountFloor: Hashable, Sendable {
     }
   }
 
-  /// The upper limit in minor units; nil if there is none.
+  /// The upper limit in minor units, or nil if there is none.
   @inlinable package var ceiling: Int128? {
     @inline(__always) get { hasCeiling ? ceilingUnits : nil }
     set { (ceilingUnits, hasCeiling) = (newValue ?? 0, newValue != nil) }
   }
 
-  /// The floor in minor units under the rule of the cluster; nil if there is no limit.
+  /// Returns the floor in minor units under the rule of the cluster, or nil if there is no limit.
   @inlinable @inline(__always)
   package func lowest(needsFunds: Bool) -> Int128? {
     hasFloor || needsFunds && !isUnlimited ? floorUnits : nil

@@ -3,21 +3,21 @@ package import PlainText
 
 /// Changes the amount or the timeout of an open hold, which keeps its id.
 ///
-/// Record: the hold's name with the texts; u8 1 and the amount, or u8 0; the timeout in seconds as
-/// a varint (0: unchanged). At least one of the two is given. The u8 also has bit 1 if the
-/// adjustment is forced, and bit 2 if an ``ExpectedTotal`` follows at the end.
+/// The record contains: the hold's name with the texts; u8 1 and the amount, or u8 0; the timeout
+/// in seconds as a varint (0: unchanged). At least one of the two is given. The u8 also has bit 1
+/// if the adjustment is forced, and bit 2 if an ``ExpectedTotal`` follows at the end.
 package struct AdjustHold {
   package let hold: StepName
-  /// The hold's new total, including what was captured; nil if it stays.
+  /// The hold's new total, including what was captured, or nil if it stays.
   package let amount: DecimalAmount?
-  /// Counts from this operation; nil if the timeout stays.
+  /// The new timeout, counted from this operation, or nil to keep the timeout.
   package let timeoutSeconds: UInt32?
   /// The total that the hold must have before the adjustment.
   package var expected: ExpectedTotal?
   package var isForced: Bool = false
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
   package init(_ hold: StepName, amount: DecimalAmount?, timeoutSeconds: UInt32?) {

@@ -3,23 +3,22 @@ package import PlainText
 
 /// Moves money that a hold has reserved. It checks no limit.
 ///
-/// Record: the hold's name with the texts, u8 1 and the amount or u8 0, and a u8 with bit 0 if it
-/// is final, and bit 1 if it is forced.
+/// The record contains: the hold's name with the texts, u8 1 and the amount or u8 0, and a u8 with
+/// bit 0 if it is final, and bit 1 if it is forced.
 package struct CaptureOperation {
-  /// The hold.
   package let hold: StepName
-  /// Nil for all that remains.
+  /// The amount to capture, or nil to capture all that remains.
   package var amount: DecimalAmount?
-  /// Whether it releases the rest.
+  /// Whether the capture releases the rest.
   package var isFinal = true
-  /// A forced one may also take more than remains, and name a hold that has ended.
+  /// Whether the capture may take more than remains, and may refer to a hold that has ended.
   package var isForced: Bool = false
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
-  /// Captures all that remains.
+  /// Creates a capture of all that remains of a hold.
   package init(_ hold: StepName) { self.hold = hold }
 }
 

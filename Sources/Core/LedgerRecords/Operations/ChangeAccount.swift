@@ -3,26 +3,25 @@ package import PlainText
 
 /// Changes the limits, the status or the metadata of an account. What is nil stays as it is.
 ///
-/// Record: currency, name; then floor, ceiling, status (u8), metadata and expected version
-/// (varint), each after a u8 that is 1 if it is present. Bit 1 of the last such u8 is set if the
-/// spending limit follows at the end, as u8 0, or 1 and a ``SpendingLimit``.
+/// The record contains: currency, name; then floor, ceiling, status (u8), metadata and expected
+/// version (varint), each after a u8 that is 1 if it is present. Bit 1 of the last such u8 is set
+/// if the spending limit follows at the end, as u8 0, or 1 and a ``SpendingLimit``.
 package struct ChangeAccount {
-  /// The account.
   package var account: AccountKey
-  /// Its new lower limit.
+  /// The account's new lower limit.
   package var floor: AccountFloor?
-  /// Its new upper limit, minor units; `.some(nil)` removes the limit.
+  /// The account's new upper limit, in minor units; `.some(nil)` removes the limit.
   package var ceiling: Int128??
   /// The new spending limit; `.some(nil)` removes the limit.
   package var spendingLimit: SpendingLimit??
-  /// Its new status.
+  /// The account's new status.
   package var status: AccountStatus?
-  /// Its new metadata, which replaces all of the old.
+  /// The account's new metadata, which replaces all of the old.
   package var metadata: Metadata?
   /// The version that the account must have.
   package var expectedVersion: UInt64?
 
-  /// Changes only the version.
+  /// Creates a change that only increments the account's version.
   package init(_ account: AccountKey) { self.account = account }
 }
 

@@ -1,9 +1,10 @@
 package import Bytes
 package import PlainText
 
-/// A member of a group that changes nothing, and rejects the group unless an account is as stated.
+/// A leg of a group that changes nothing, and rejects the group unless an account is as stated.
 ///
-/// Record: currency, name; then for each of ``fields`` u8 1 and a signed varint, or u8 0.
+/// The record contains: currency, name; then for each of ``fields`` u8 1 and a signed varint, or u8
+/// 0.
 package struct CheckOperation {
   /// The conditions, in the order in which they are checked.
   package static let fields: [FaultyField] = [
@@ -11,14 +12,15 @@ package struct CheckOperation {
   ]
 
   package let account: AccountKey
-  /// The number of entries, or minor units. At least one of ``fields`` has a value.
+  /// The expected values: a number of entries, or minor units. At least one of ``fields`` has a
+  /// value.
   package let values: [FaultyField: Int128]
 
   package init(_ account: AccountKey, _ values: [FaultyField: Int128]) {
     (self.account, self.values) = (account, values)
   }
 
-  /// The conditions that it states, in order.
+  /// The conditions that the check states, in order.
   package var conditions: [(field: FaultyField, value: Int128)] {
     Self.fields.compactMap { field in values[field].map { (field, $0) } }
   }

@@ -16,23 +16,22 @@ package import PlainText
 /// | value date | ``Day``; only where flagged, and if ``EventKind/isDatable`` |
 /// | content | see each ``OperationContent`` |
 public struct ClientOperation: Hashable, Sendable {
-  /// Most bytes of a record. The limits of the fields keep every record below it.
+  /// The maximum number of bytes in a record. The limits of the fields keep every record below it.
   package static let recordByteCountMax = 65_535
 
   /// The idempotency key.
   package let id: TransactionID
-  /// What is asked.
+  /// The operation's type and fields.
   package var content: any OperationContent
-  /// The day that it belongs to in the books, if the client has named one.
+  /// The day that the operation belongs to in the books, if the client has named one.
   package var valueDate: Day?
-  /// The principal for whom the client acted; nil if it was not authenticated. A repetition by
+  /// The principal for whom the client acted, or nil if it was not authenticated. A repetition by
   /// another principal is the same operation.
   package var principal: String?
-  /// The accounts whose holds and payments the client may refer to; nil for all. It is no part of
-  /// the fingerprint, and a plain payment has none.
+  /// The accounts whose holds and payments the client may refer to, or nil for all. It is not part
+  /// of the fingerprint, and a plain payment has none.
   package var scope: OperationScope?
 
-  /// An operation from its parts.
   package init(id: TransactionID, _ content: any OperationContent, principal: String? = nil) {
     self.id = id
     self.content = content
@@ -52,31 +51,32 @@ public struct ClientOperation: Hashable, Sendable {
     id = given ?? makeID()
   }
 
-  /// The operation of a plain payment.
+  /// Creates the operation of a plain payment.
   package init(_ draft: PaymentDraft) {
     self.init(id: draft.id, PaymentOperation(draft), principal: draft.principal)
   }
 
-  /// Whether its ``members`` have positions.
+  /// Whether the operation is a group, whose ``members`` are numbered.
   package var isGroup: Bool { type(of: content).kind == .group }
 
-  /// `type` in requests and answers.
+  /// The value of `type` in requests and responses.
   package var typeName: String { type(of: content).name }
 
-  /// The operation as a payment of `moved` minor units, or of as many as it asks for; nil if it is
-  /// of another type. For readers only: the amount may be 0.
+  /// Returns the operation as a payment of `moved` minor units, or of the requested amount. Returns
+  /// nil for other types of operation. The result is only for display, because its amount may be 0.
   package func payment(moved: Int128? = nil) -> PaymentDraft? {
     var draft = content.asPayment?.draft(id: id, moved: moved)
     draft?.principal = principal
     return draft
   }
 
-  /// The payment whose record it has; nil unless it is a plain payment.
+  /// The operation as a ``Payment``, or nil if it needs more than a plain payment's record.
   private var plain: PaymentDraft? {
     content.asPayment?.isPlain == true && valueDate == nil ? payment() : nil
   }
 
-  /// Two operations with one id ask for the same only if their fingerprints are equal.
+  /// A hash of the request. Two operations with the same id are the same request only if their
+  /// fingerprints are equal.
   package var fingerprint: UInt64 {
     if let identity = plain?.unstamped.identity { return identity.fingerprint }
     let payload = content.asRequested.payload
@@ -84,7 +84,7 @@ public struct ClientOperation: Hashable, Sendable {
       of: type(of: content).kind, valueDate, 0..<payload.count, in: payload.span.bytes)
   }
 
-  /// The fingerprint of the encoded content at `range`.
+  /// Returns the fingerprint of the encoded content at `range`.
   static func fingerprint(
     of kind: EventKind, _ date: Day?, _ range: Range<Int>, in bytes: borrowing RawSpan
   ) -> UInt64 {
@@ -92,7 +92,7 @@ public struct ClientOperation: Hashable, Sendable {
     return HashMixer.hash(range, in: bytes, seed: HashMixer.multiplier2 &* word)
   }
 
-  /// The lowest level of the log at which it may be logged.
+  /// The lowest level of the log at which the operation may be logged.
   package var featureLevel: Int64 {
     let own =
       plain == nil
@@ -102,7 +102,7 @@ public struct ClientOperation: Hashable, Sendable {
     return max(own, dated, FeatureLevel.of(texts: principal ?? ""))
   }
 
-  /// The parts of the record besides the stamp.
+  /// The parts of the record besides the timestamp.
   var parts: (kind: EventKind, flags: UInt8, payload: [UInt8]) {
     if let plain { return (.payment, plain.flags, plain.payload) }
     var writer = ByteWriter(capacity: 160)
@@ -120,7 +120,7 @@ public struct ClientOperation: Hashable, Sendable {
     return (type(of: content).kind, flags, writer.bytes)
   }
 
-  /// The record without its stamp, with its id and fingerprint.
+  /// The record without its timestamp, with its id and fingerprint.
   package var unstamped: SubmittedRecords {
     let (kind, flags, payload) = parts
     return SubmittedRecords(
@@ -151,7 +151,7 @@ public struct ClientOperation: Hashable, Sendable {
     (scope, valueDate) = (OperationScope(view.scope, in: bytes), view.valueDate)
   }
 
-  /// The operation with a stamp, as an event.
+  /// Returns the operation with a timestamp, as an event.
   package func event(stamp: Stamp) -> any EventContent {
     func event<Content: OperationContent>(_ content: Content) -> any EventContent {
       OperationEvent<Content>(operation: self, stamp: stamp)
@@ -167,11 +167,12 @@ public struct ClientOperation: Hashable, Sendable {
     json.member("principal", principal)
   }
 
-  /// The name under which a segment's index has the operations whose records do not name their
-  /// accounts. No account has it.
+  /// The pseudo-account under which a segment's index lists operations whose records name no
+  /// accounts, such as captures. No real account can have this name.
   package static let unnamedAccounts: [UInt8] = [0]
 
-  /// A step of it as a payment, for lists of payments. The amount may be 0.
+  /// Returns one step of the operation as a payment, for endpoints that list payments. The amount
+  /// may be 0.
   package func payment(of step: NamedEntry) -> PaymentDraft {
     var draft = PaymentDraft(
       id: id, amountMinorUnits: step.entry.minorUnits, currency: step.sender.currency,
@@ -181,32 +182,34 @@ public struct ClientOperation: Hashable, Sendable {
     return draft
   }
 
-  /// The metadata that it gives an account.
+  /// Returns the metadata that the operation gives an account.
   package func metadata(of account: AccountKey) -> Metadata? {
     members.last { $0.accounts == [account] && $0.metadata != nil }?.metadata
   }
 
-  /// The members of a group; otherwise the operation's own content.
+  /// The legs of a group; otherwise the operation's own content.
   package var members: [any OperationContent] { content.members }
 
-  /// The free text that the entries of a step show: that of its member, or else of the group.
+  /// Returns the reference that a step's entries show. It is the leg's reference, or else the
+  /// group's.
   package func reference(member: Int?) -> [UInt8]? {
     member.flatMap { content.members.dropFirst($0).first?.reference } ?? content.reference
   }
 
-  /// Whether the member that has made an entry is forced.
+  /// Returns whether the member that has made an entry is forced.
   package func isForced(_ entry: Entry) -> Bool {
     guard entry.type != .expiry else { return false }
     guard let member = entry.step?.member else { return content.isForced }
     return members.dropFirst(member).first?.isForced ?? false
   }
 
-  /// How the step of an entry names its hold or its payment; nil if it has none.
+  /// Returns the name of the hold or payment that an entry's step refers to, or nil if it refers to
+  /// none.
   package func original(of entry: Entry) -> StepName? {
     members.dropFirst(entry.step?.member ?? 0).first?.references.first?.name
   }
 
-  /// Whether both have the same record.
+  /// Two operations are equal if they have the same record.
   public static func == (left: ClientOperation, right: ClientOperation) -> Bool {
     left.parts == right.parts
   }

@@ -1,12 +1,12 @@
 package import Bytes
 package import PlainText
 
-/// Closes all days up to one, for good.
+/// Closes all days up to one, permanently.
 ///
-/// Record: the ``Day``, the ``BookZone``, and ``unchangedSince`` as a varint if it is given. Only
-/// the day is part of the fingerprint.
+/// The record contains: the ``Day``, the ``BookZone``, and ``unchangedSince`` as a varint if it is
+/// given. Only the day is part of the fingerprint.
 package struct ClosePeriod {
-  /// The last day that it closes.
+  /// The last day that the operation closes.
   package let through: Day
   /// The zone of the books, as the receiving node knows it.
   package var zone: BookZone

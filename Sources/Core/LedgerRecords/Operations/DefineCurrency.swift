@@ -3,12 +3,11 @@ package import PlainText
 
 /// Adds a currency that ISO 4217 does not have, such as points.
 ///
-/// Record: the currency.
+/// The record contains: the currency.
 package struct DefineCurrency {
   /// The new currency.
   package let currency: Currency
 
-  /// Defines this currency.
   package init(_ currency: Currency) { self.currency = currency }
 }
 

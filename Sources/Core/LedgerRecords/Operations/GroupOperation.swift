@@ -3,12 +3,13 @@ package import PlainText
 
 /// Applies all of its members or none. Each sees the effects of those before it.
 ///
-/// Record: u8 count; each member as u8 kind and its content; u8 1 and the reference, or u8 0;
-/// metadata.
+/// The record contains: u8 count; each member as u8 kind and its content; u8 1 and the reference,
+/// or u8 0; metadata.
 package struct GroupOperation {
-  /// Most members.
+  /// The maximum number of members.
   package static let memberCountMax = 64
-  /// Most bytes of the content. The envelope fits in what a record has beyond it.
+  /// The maximum size of a group's content in bytes. The rest of a record's size limit is left for
+  /// the envelope.
   static let byteCountMax = 60_000
   /// The types that a member may have.
   package static let memberTypes = EventKind.allCases.filter(mayBeMember).compactMap(
@@ -20,12 +21,11 @@ package struct GroupOperation {
 
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.
   package private(set) var members: [any OperationContent]
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
-  /// A group of these members.
   package init(_ members: [any OperationContent]) { self.members = members }
 }
 
@@ -81,7 +81,8 @@ extension GroupOperation: OperationContent {
     _ = try readStepsAndTexts(from: &reader, in: bytes, take)
   }
 
-  /// Like `readSteps`, and returns where the group's own texts are.
+  /// Reads the steps like `readSteps`, and also returns the positions of the group's own reference
+  /// and metadata.
   static func readStepsAndTexts(
     from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
   ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {

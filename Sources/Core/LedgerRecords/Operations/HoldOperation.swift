@@ -3,17 +3,18 @@ package import PlainText
 
 /// Reserves money, under the limits of a payment, until a capture, a void or an expiry ends it.
 ///
-/// Record: that of a ``PaymentOperation``, then the timeout in seconds as a varint (0: none).
+/// The record contains: that of a ``PaymentOperation``, then the timeout in seconds as a varint (0:
+/// none).
 package struct HoldOperation {
   /// The longest timeout: 365 days.
   package static let timeoutSecondsMax: UInt64 = 31_536_000
 
   /// The accounts, the amount and the texts.
   package let payment: PaymentOperation
-  /// Seconds after which it may expire; nil if it never does.
+  /// The number of seconds after which the hold may expire, or nil if it never expires.
   package let timeoutSeconds: UInt32?
 
-  /// A hold from its parts. Precondition: the timeout is from 1 to ``timeoutSecondsMax``.
+  /// Creates a hold from its parts. Precondition: the timeout is from 1 to ``timeoutSecondsMax``.
   package init(_ payment: PaymentOperation, timeoutSeconds: UInt32? = nil) {
     (self.payment, self.timeoutSeconds) = (payment, timeoutSeconds)
   }

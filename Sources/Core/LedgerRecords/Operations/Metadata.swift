@@ -3,26 +3,27 @@ package import PlainText
 
 /// Pairs of texts that a client attaches to an account or a payment. They stay in the log forever.
 ///
-/// In a record: u8 count, then each key and value as varint length and UTF-8, ascending by key.
+/// The record contains: u8 count, then each key and value as varint length and UTF-8, ascending by
+/// key.
 package struct Metadata: Hashable, Sendable {
-  /// A key, which is not empty, and its value. UTF-8.
+  /// A key and its value, both in UTF-8. The key is not empty.
   package struct Pair: Hashable, Sendable {
     package let key: [UInt8]
     package let value: [UInt8]
   }
 
-  /// Most pairs.
+  /// The maximum number of pairs.
   package static let pairCountMax = 16
-  /// Most bytes of all keys and values together.
+  /// The maximum number of bytes in all keys and values together.
   package static let byteCountMax = 1024
 
-  /// Invariant: ascending by key, without repetitions.
+  /// Invariant: the pairs are sorted by key, and no key occurs twice.
   package let pairs: [Pair]
 
-  /// No pairs.
+  /// Creates empty metadata.
   package init() { pairs = [] }
 
-  /// Nil if the pairs exceed a limit, or if a key is empty or repeated.
+  /// Returns nil if the pairs exceed a limit, or if a key is empty or repeated.
   init?(_ given: [Pair]) {
     pairs = given.sorted { $0.key.lexicographicallyPrecedes($1.key) }
     guard pairs.count <= Self.pairCountMax, pairs.first?.key != [],
@@ -35,7 +36,7 @@ package struct Metadata: Hashable, Sendable {
     self = Metadata(try Self.check(&reader, in: bytes), in: bytes) ?? Metadata()
   }
 
-  /// Copies what ``check(_:in:)`` has found; nil if that is empty.
+  /// Copies what ``check(_:in:)`` has found. Returns nil if that is empty.
   init?(_ checked: RecordRange, in bytes: borrowing RawSpan) {
     guard !checked.isEmpty else { return nil }
     var pairs: [Pair] = []

@@ -3,17 +3,17 @@ package import PlainText
 
 /// Opens an account with its limits.
 ///
-/// Record: currency, name, floor, ceiling, metadata. Bit 1 of the ceiling's first byte is set if a
-/// ``SpendingLimit`` follows the ceiling.
+/// The record contains: currency, name, floor, ceiling, metadata. Bit 1 of the ceiling's first byte
+/// is set if a ``SpendingLimit`` follows the ceiling.
 package struct OpenAccount {
   /// The new account.
   package var account: AccountKey
-  /// Its lower limit.
+  /// The account's lower limit.
   package var floor = AccountFloor.byRule
-  /// Its upper limit, minor units.
+  /// The account's upper limit, in minor units.
   package var ceiling: Int128?
   package var spendingLimit: SpendingLimit?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
   /// Opens an account without limits of its own.
@@ -96,7 +96,7 @@ extension OpenAccount: EntrylessOperation {
 }
 
 extension AccountTerms {
-  /// The limits that are not nil, for people.
+  /// Describes the limits that are set, for display.
   static func words(floor: AccountFloor?, ceiling: Int128??, _ currency: Currency) -> [String] {
     func text(_ units: Int128) -> String {
       Amount.text(minorUnits: units, currency: currency)

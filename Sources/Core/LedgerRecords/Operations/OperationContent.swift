@@ -1,14 +1,14 @@
 package import Bytes
 package import PlainText
 
-/// One type of operation: its fields, its record, its rights and its steps.
+/// One type of operation: its fields, its record, its permissions and its steps.
 ///
 /// To add a type: write a file with such a struct, and give it a row in ``EventKind``. If its steps
 /// need a new ``OperationStep/Action``, the compiler asks for the rule.
 package protocol OperationContent: Hashable, Sendable {
-  /// The number of its records.
+  /// The number of the type's records.
   static var kind: EventKind { get }
-  /// `type` in requests and answers.
+  /// The value of `type` in requests and responses.
   static var name: String { get }
   /// The fields that a request may have, besides `type` and `transaction_id`.
   static var fieldNames: [String] { get }
@@ -19,7 +19,7 @@ package protocol OperationContent: Hashable, Sendable {
   init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError)
   /// Reads what ``encode(into:)`` wrote, and rejects everything else.
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
-  /// Reads the same in place, and gives each step to `take`.
+  /// Reads the record without copying it, and passes each step to `take`.
   static func readSteps(
     from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
   ) throws(DecodeError)
@@ -29,21 +29,22 @@ package protocol OperationContent: Hashable, Sendable {
   /// The operation without what the receiving node has added. Its encoding is the fingerprint's
   /// input, so a repetition through another node has the same fingerprint.
   var asRequested: Self { get }
-  /// The accounts that it names; a sender comes before its receiver.
+  /// The accounts that the operation names; a sender comes before its receiver.
   var accounts: [AccountKey] { get }
-  /// What a client needs for it.
+  /// The permissions that a client needs for the operation.
   var rights: [OperationRight] { get }
-  /// The metadata that it states; nil if it states none.
+  /// The metadata that the operation states, or nil if it states none.
   var metadata: Metadata? { get }
-  /// The free text that its entries show.
+  /// The free text that the operation's entries show.
   var reference: [UInt8]? { get }
-  /// The operations that it names by their ids.
+  /// The operations that the operation names by their ids.
   var references: [OperationReference] { get }
-  /// The floors, ceilings and bounds that it states, in minor units.
+  /// The floors, ceilings and bounds that the operation states, in minor units.
   var limits: [Int128] { get }
-  /// Whether it ignores floors, ceilings and blocked accounts. A group leaves that to its members.
+  /// Whether the operation ignores floors, ceilings and blocked accounts. A group leaves that to
+  /// its members.
   var isForced: Bool { get }
-  /// The state that it gives an account.
+  /// The state that the operation gives an account.
   var status: AccountStatus? { get }
   /// The operation, if it is a payment outside a group.
   var asPayment: PaymentOperation? { get }
@@ -57,15 +58,16 @@ package protocol OperationContent: Hashable, Sendable {
   var annotation: Annotation? { get }
   /// The operation, if it closes days.
   var closing: ClosePeriod? { get }
-  /// The currency that it adds.
+  /// The currency that the operation adds.
   var definedCurrency: Currency? { get }
-  /// The members of a group; otherwise the operation itself.
+  /// The legs of a group; otherwise the operation itself.
   var members: [any OperationContent] { get }
 
-  /// Most steps that it can make, at least 1. The work for it and its answer grow with them.
+  /// The maximum number of steps that the operation can make, at least 1. The work for it and its
+  /// response grow with them.
   var stepCountMax: Int { get }
 
-  /// A short description for people.
+  /// A short description for display.
   var text: String { get }
   /// Writes the fields.
   func write(to json: inout JSONWriter, _ shown: ShownFields)
@@ -74,7 +76,7 @@ package protocol OperationContent: Hashable, Sendable {
 extension OperationContent {
   package var asRequested: Self { self }
   package var accounts: [AccountKey] { [] }
-  /// None: the ledger checks the ``OperationScope``.
+  /// No permission is checked in advance, because the ledger checks the ``OperationScope``.
   package var rights: [OperationRight] { [] }
   package var metadata: Metadata? { nil }
   package var reference: [UInt8]? { nil }
@@ -92,10 +94,10 @@ extension OperationContent {
   package var members: [any OperationContent] { [self] }
   package var stepCountMax: Int { 1 }
 
-  /// The end of its ``text``.
+  /// The suffix that ``text`` has if the operation is forced.
   package var forceText: String { isForced ? ", forced" : "" }
 
-  /// The lowest level of the log at which its steps may be logged.
+  /// The lowest level of the log at which the operation's steps may be logged.
   var stepsLevel: Int64 {
     let payload = payload
     var (reader, level) = (ByteReader(payload.span.bytes), FeatureLevel.first)
@@ -105,7 +107,7 @@ extension OperationContent {
     return level
   }
 
-  /// The encoding.
+  /// The operation's encoded content.
   var payload: [UInt8] {
     var writer = ByteWriter(capacity: 128)
     encode(into: &writer)
@@ -151,11 +153,10 @@ package struct OperationRight: Hashable, Sendable {
   package static let force: OperationRight = OperationRight(
     role: .force, account: nil, field: "force")
 
-  /// The role.
   package let role: AccessRole
-  /// The name that the role's prefix must cover; nil if the role must have no prefix.
+  /// The name that the role's prefix must cover, or nil if the role must have no prefix.
   package let account: [UInt8]?
-  /// The field of the request that needs it.
+  /// The field of the request that requires the role.
   package let field: String
 }
 
@@ -194,6 +195,6 @@ extension ByteReader {
 }
 
 extension RecordRange {
-  /// A copy of the bytes; nil if there are none.
+  /// Returns a copy of the bytes, or nil if there are none.
   func text(in records: borrowing RawSpan) -> [UInt8]? { isEmpty ? nil : array(in: records) }
 }

@@ -1,18 +1,18 @@
 package import PlainText
 
-/// Why a request is not an operation. It is not logged.
+/// The reason why a request is not a valid operation. Such a request is not logged.
 package enum OperationError: Error, Hashable, Sendable {
   /// The text is not JSON.
   case json(JSONError)
-  /// It is JSON, but this instead of an object.
+  /// The text is JSON, but not an object. The value names its actual type.
   case notObject(noun: String)
   /// A field is wrong. The code is the field's name and `fault`.
   case field(String, fault: String, sentence: String)
   /// The operation has no field of this name.
   case unknownField(String, sentence: String)
-  /// A field is wrong in a way that all routes for payments know.
+  /// A field is wrong, with one of the errors that all payment endpoints share.
   case payment(PaymentProblem)
-  /// The member of a group at this position is wrong.
+  /// The leg of a group at this position is wrong.
   indirect case member(Int, OperationError)
 
   static func invalid(_ field: String, _ expected: String) -> OperationError {

@@ -11,23 +11,24 @@ package struct OperationFields: Sendable {
     /// An object whose values are all strings.
     case pairs([Metadata.Pair])
     case boolean(Bool)
-    /// An array of objects: one more than a group may have, at most.
+    /// An array of objects. Reading stops one object after the limit of a group.
     case objects([OperationFields])
     /// The object of the field `spending_limit`.
     case object(OperationFields)
     case other
   }
 
-  /// A member. Most values stay in ``json`` until they are asked for.
+  /// A member of the JSON object. Most values stay in ``json`` until they are needed.
   private struct Member {
     enum Place {
       case text(RecordRange), number(RecordRange)
-      /// Its index in ``values``.
+      /// The value is already decoded, and has this index in ``values``.
       case decoded(Int)
     }
 
     let name: FieldName
-    /// Nil if it was added.
+    /// The position of the name in the request, or nil if the member was added from outside the
+    /// body.
     let spelling: JSONString?
     let place: Place
   }
@@ -43,7 +44,7 @@ package struct OperationFields: Sendable {
   private var members: [Member] = []
   private var values: [Value] = []
 
-  /// Whether they are those of a member of a group.
+  /// Whether these fields belong to a leg of a group.
   private(set) var isMember = false
 
   private init(within json: [UInt8]) { (self.json, isMember) = (json, true) }
@@ -65,7 +66,7 @@ package struct OperationFields: Sendable {
     guard value == .object else { throw .notObject(noun: value.noun) }
   }
 
-  /// Length of the whole request.
+  /// The length of the whole request.
   var byteCount: Int { json.count }
 
   /// The number of the object's members.
@@ -146,7 +147,7 @@ package struct OperationFields: Sendable {
     return nil
   }
 
-  /// The value of a member; nil if it is absent.
+  /// Returns the value of a member, or nil if it is absent.
   subscript(name: String) -> Value? {
     switch place(of: name) {
     case .text(let range): .text(range.array(in: json.span.bytes))
@@ -156,7 +157,7 @@ package struct OperationFields: Sendable {
     }
   }
 
-  /// The start and the length of a member's string; nil if it has none.
+  /// Returns the start and the length of a member's string, or nil if it has none.
   func word(_ name: String) -> FieldName? {
     switch place(of: name) {
     case .text(let range): return FieldName(range.range, in: json.span.bytes)
@@ -167,7 +168,7 @@ package struct OperationFields: Sendable {
     }
   }
 
-  /// The value of a member; nil if it is absent or null.
+  /// Returns the value of a member, or nil if it is absent or null.
   func given(_ name: String) -> Value? {
     let value = self[name]
     if case .null? = value { return nil }
@@ -225,7 +226,7 @@ package struct OperationFields: Sendable {
 
   // MARK: Values
 
-  /// A string; nil if it is absent or null.
+  /// Returns a string, or nil if it is absent or null.
   package func text(_ name: String) throws(OperationError) -> [UInt8]? {
     guard let value = given(name) else { return nil }
     guard case .text(let text) = value else {
@@ -234,7 +235,7 @@ package struct OperationFields: Sendable {
     return text
   }
 
-  /// The one of `all` whose name the field has; nil if it is absent or null.
+  /// Returns the element of `all` that the field names, or nil if the field is absent or null.
   func choice<Choice>(
     _ field: String, of all: [Choice], _ name: (Choice) -> String
   ) throws(OperationError) -> Choice? {
@@ -245,7 +246,7 @@ package struct OperationFields: Sendable {
     return found
   }
 
-  /// A whole number; nil if it is absent or null.
+  /// Returns a whole number, or nil if it is absent or null.
   func integer(_ name: String, in range: ClosedRange<UInt64>) throws(OperationError) -> UInt64? {
     guard let value = given(name) else { return nil }
     guard let digits = value.digits, let number = UInt64(Self.whole(digits)),
@@ -257,21 +258,21 @@ package struct OperationFields: Sendable {
     return number
   }
 
-  /// A number without decimals that are all zero. Some languages write 5 as 5.0.
+  /// Removes a fraction that consists of zeros, because some languages write 5 as 5.0.
   package static func whole(_ digits: [UInt8]) -> String {
     let point = digits.firstIndex(of: UInt8(ascii: ".")) ?? digits.count
     let isWhole = digits.dropFirst(point + 1).allSatisfy { $0 == UInt8(ascii: "0") }
     return String(decoding: isWhole ? digits[..<point] : digits[...], as: UTF8.self)
   }
 
-  /// True or false; nil if it is absent or null.
+  /// Returns a Boolean field, or nil if it is absent or null.
   func flag(_ name: String) throws(OperationError) -> Bool? {
     guard let value = given(name) else { return nil }
     guard case .boolean(let flag) = value else { throw .invalid(name, "true or false") }
     return flag
   }
 
-  /// A day from 1970 on; nil if it is absent or null.
+  /// Returns a day from 1970 on, or nil if it is absent or null.
   func day(_ name: String, upTo last: Day) throws(OperationError) -> Day? {
     guard let text = try text(name) else { return nil }
     guard let day = Day(text: text), day <= last else {
@@ -280,13 +281,14 @@ package struct OperationFields: Sendable {
     return day
   }
 
-  /// The field `reference`; nil if it is absent, null or empty.
+  /// Returns the field `reference`, or nil if it is absent, null or empty.
   func reference() throws(OperationError) -> [UInt8]? {
     let text = try text("reference")
     do { return try PaymentDraft.reference(text) } catch { throw .payment(error) }
   }
 
-  /// The field `amount` of an operation that names no currency; nil if it is absent or null.
+  /// Returns the field `amount` of an operation that names no currency, or nil if it is absent or
+  /// null.
   func decimalAmount() throws(OperationError) -> DecimalAmount? {
     guard let value = given("amount") else { return nil }
     do { return try DecimalAmount(value.digits ?? []) } catch {
@@ -304,7 +306,7 @@ package struct OperationFields: Sendable {
     }
   }
 
-  /// The fields `account` and `currency`.
+  /// Returns the fields `account` and `currency`.
   func account(rules: PaymentRules) throws(OperationError) -> AccountKey {
     let currency = try currency(rules: rules)
     guard let text = try text("account") else { throw .missing("account") }
@@ -316,7 +318,7 @@ package struct OperationFields: Sendable {
     return AccountKey(name: name, currency: currency)
   }
 
-  /// The field `currency`.
+  /// Returns the field `currency`.
   func currency(rules: PaymentRules) throws(OperationError) -> Currency {
     guard let currency = rules.currency(try text("currency")) else {
       throw .payment(.currencyUnknown)
@@ -324,7 +326,7 @@ package struct OperationFields: Sendable {
     return currency
   }
 
-  /// The field `floor`; nil if it is absent.
+  /// Returns the field `floor`, or nil if it is absent.
   func floor(_ currency: Currency) throws(OperationError) -> AccountFloor? {
     guard self["floor"] != nil else { return nil }
     if word("floor") == FieldName("unlimited") { return .unlimited }
@@ -332,7 +334,7 @@ package struct OperationFields: Sendable {
       ?? .byRule
   }
 
-  /// An amount that may be zero or negative; nil if it is absent or null.
+  /// Returns an amount that may be zero or negative, or nil if it is absent or null.
   func limit(
     _ name: String, _ currency: Currency, or others: String = "or null"
   ) throws(OperationError) -> Int128? {
@@ -343,12 +345,12 @@ package struct OperationFields: Sendable {
     }
   }
 
-  /// The field `metadata`; nil if it has no pairs.
+  /// Returns the field `metadata`, or nil if it has no pairs.
   func givenMetadata() throws(OperationError) -> Metadata? {
     try metadata().flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  /// The field `metadata`; nil if it is absent, and empty if it is null.
+  /// Returns the field `metadata`, or nil if it is absent, and empty if it is null.
   func metadata() throws(OperationError) -> Metadata? {
     guard let value = self["metadata"] else { return nil }
     if case .null = value { return Metadata() }

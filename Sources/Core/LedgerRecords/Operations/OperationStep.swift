@@ -1,7 +1,7 @@
 import Bytes
 
-/// What an operation, or a member of a group, asks of the ledger. It has a fixed size: its texts
-/// are ranges of the records that it was read from.
+/// What an operation, or a leg of a group, asks of the ledger. It has a fixed size: its texts are
+/// ranges of the records that it was read from.
 @usableFromInline package struct OperationStep: Sendable, BitwiseCopyable {
   /// The rule that decides a step.
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
@@ -9,10 +9,10 @@ import Bytes
     case closePeriod, adjustHold, annotate
   }
 
-  /// Minor units of a payment or a hold. With balancing it is the most to move. Of a step
-  /// without entries: the greatest magnitude of its limits.
+  /// The amount of a payment or a hold in minor units, which is the maximum if it uses balancing.
+  /// For a step without entries, it is the largest magnitude of its limits.
   package var minorUnits: Int128 = 0
-  /// The amount of a capture or a refund; nil for all that remains. Also a hold's new total.
+  /// The amount of a capture or a refund, or nil for all that remains. Also a hold's new total.
   @usableFromInline package var part: DecimalAmount?
   @usableFromInline package let action: Action
   package var balancing: Balancing?
@@ -21,33 +21,35 @@ import Bytes
   /// Whether a capture releases the rest.
   package var isFinal = true
   package var isForced: Bool = false
-  /// Whether it sets the state `receive_only`.
+  /// Whether the step sets the state `receive_only`.
   private var blocksSpending: Bool = false
-  /// Whether it is a closing that names the figures which its client saw.
+  /// Whether the step closes days on the condition that their figures have not changed since the
+  /// client read them.
   private var isCheckedClosing = false
   private var setsSpendingLimit: Bool = false
-  /// The position in its group; nil outside a group.
+  /// The position in its group, or nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
   @usableFromInline package var originalMember: UInt8?
-  /// Of a hold; 0 if it never expires, or if an adjustment leaves the timeout.
+  /// The timeout of a hold. It is 0 if the hold never expires, or if an adjustment keeps the
+  /// timeout.
   package var timeoutSeconds: UInt32 = 0
-  /// The currency of the accounts that it names.
+  /// The currency of the step's accounts.
   package var currency = Currency.usd
-  /// The names of its accounts, each empty if there is none. A single account is the sender.
+  /// The names of the step's accounts, each empty if there is none. A single account is the sender.
   package var sender = RecordRange(), receiver = RecordRange()
-  /// The text of its original's id; empty if it has none.
+  /// The text of the step's original's id, or empty if it has none.
   package var original = RecordRange()
-  /// Empty if there is none.
+  /// The position of the reference, which is empty if there is none.
   package var reference = RecordRange(), metadata = RecordRange()
-  /// Its whole part of the record, if it makes no entries. An adjustment has its
+  /// The step's whole part of the record, if it makes no entries. An adjustment has its
   /// ``ExpectedTotal`` here, if the request has one.
   package var content = RecordRange()
 
   package init(_ action: Action) { self.action = action }
 
-  /// The step of an operation that makes no entries. If it names an account, its record begins
-  /// with that. Its rule decodes ``content`` again.
+  /// Creates the step of an operation that makes no entries. If it names an account, its record
+  /// begins with that. Its rule decodes ``content`` again.
   init<Content: OperationContent>(
     _ action: Action, _ type: Content.Type, from reader: inout ByteReader,
     in bytes: borrowing RawSpan
@@ -66,7 +68,7 @@ import Bytes
     (currency, sender) = (try head.currency(in: bytes), try head.name(in: bytes))
   }
 
-  /// The lowest level of the log at which it may be logged, whatever its record's kind is.
+  /// The lowest level of the log at which the step may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
     if setsSpendingLimit { return FeatureLevel.spendingLimits }
     if action == .hold || action == .adjustHold, isForced || !content.isEmpty {
@@ -90,10 +92,12 @@ import Bytes
       isWide ? FeatureLevel.wide : FeatureLevel.first)
   }
 
-  /// Whether its original may be a payment of which the ledger has no facts.
+  /// Whether the step may refer to a payment that the ledger does not keep in memory, and must read
+  /// from the log.
   @inlinable package var mayNamePayment: Bool { action == .refund }
 
-  /// Most steps with entries that it can make. A refund may name a whole group.
+  /// The maximum number of steps with entries that the step can make. A refund may name a whole
+  /// group.
   package var countMax: Int {
     action == .refund && originalMember == nil && part == nil ? GroupOperation.memberCountMax : 1
   }

@@ -8,19 +8,19 @@ package struct OperationView: Sendable {
   static let flagDate: UInt8 = 4
 
   package let kind: EventKind
-  /// The node that accepted it, and when.
+  /// The node that accepted the operation, and the time at which it did.
   package let stamp: Stamp
-  /// The 128 bits of a compact id; zero if ``idText`` is not empty.
+  /// The 128 bits of a compact id, or zero if ``idText`` is not empty.
   package private(set) var idHigh: UInt64 = 0, idLow: UInt64 = 0
   package private(set) var idText = RecordRange()
-  /// The principal's name; empty if there is none.
+  /// The principal's name, or empty if there is none.
   package private(set) var principal = RecordRange()
-  /// The ``OperationScope``; empty if there is none.
+  /// The ``OperationScope``, or empty if there is none.
   package private(set) var scope = RecordRange()
   package private(set) var valueDate: Day?
   /// The texts that a group has beside those of its legs; each is empty if there is none.
   package private(set) var groupTexts = (reference: RecordRange(), metadata: RecordRange())
-  /// What follows the envelope.
+  /// The part of the record that follows the envelope.
   let content: RecordRange
   /// Whether a step asks for `"all"`.
   private var asksForAll = false
@@ -37,7 +37,7 @@ package struct OperationView: Sendable {
     try self.init(kind, payload: reader, flags: flags, stamp, in: bytes, take)
   }
 
-  /// Reads what follows the stamp, up to the reader's end.
+  /// Reads what follows the timestamp, up to the reader's end.
   init(
     _ kind: EventKind, payload: ByteReader, flags: UInt8, _ stamp: Stamp,
     in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void = { _ in }
@@ -89,13 +89,13 @@ package struct OperationView: Sendable {
     }
   }
 
-  /// The transaction id, copied out of the records.
+  /// Returns the transaction id, copied out of the records.
   package func id(in bytes: borrowing RawSpan) -> TransactionID {
     idText.isEmpty
       ? TransactionID(high: idHigh, low: idLow) : TransactionID(stored: idText.range, in: bytes)
   }
 
-  /// The same as ``ClientOperation/fingerprint``.
+  /// Returns the same value as ``ClientOperation/fingerprint``, without copying the operation.
   package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
     guard !asksForAll, kind != .closePeriod, kind != .annotate else {
       return ClientOperation(self, in: bytes).fingerprint
@@ -103,14 +103,14 @@ package struct OperationView: Sendable {
     return ClientOperation.fingerprint(of: kind, valueDate, content.range, in: bytes)
   }
 
-  /// The lowest level of the log at which it may be logged.
+  /// The lowest level of the log at which the operation may be logged.
   package var featureLevel: Int64 {
     max(kind.featureLevel, stepsLevel, FeatureLevel.ofText(byteCount: principal.count))
   }
 }
 
 extension Record {
-  /// Whether it is an operation with a value date. Reads only its flags.
+  /// Returns whether a record is an operation with a value date. Only its flags are read.
   package func hasValueDate(in records: borrowing RawSpan) -> Bool {
     kind?.isDatable == true && !body.isEmpty
       && records.unsafeLoad(fromByteOffset: body.lowerBound, as: UInt8.self)

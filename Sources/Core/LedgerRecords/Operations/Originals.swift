@@ -1,6 +1,7 @@
-/// The operations that captures, voids and refunds name, for answers and statements.
+/// The earlier operations that captures, voids and refunds refer to. Responses and statements take
+/// accounts and references from them.
 package struct Originals: Sendable {
-  /// A refund names a capture, and that names a hold.
+  /// The longest chain of references: a refund refers to a capture, which refers to a hold.
   package static let depthMax = 2
 
   private var byID: [TransactionID: ClientOperation] = [:]
@@ -11,7 +12,7 @@ package struct Originals: Sendable {
     for operation in operations { byID[operation.id] = operation }
   }
 
-  /// The ids that it lacks to follow these names.
+  /// Returns the ids of the operations that must still be loaded to follow these references.
   package func missing(for names: [StepName]) -> Set<TransactionID> {
     Set((names + names.flatMap(holds)).map(\.id).filter { byID[$0] == nil })
   }
@@ -26,14 +27,14 @@ package struct Originals: Sendable {
     members(name).flatMap(\.references).filter { !$0.mayBePayment }.map(\.name)
   }
 
-  /// The free text of an original; of a capture without one, that of its hold. `accounts`: those of
-  /// the step that names it, its receiver first.
+  /// Returns the reference of an original. A capture without a reference uses its hold's.
+  /// `accounts` are those of the step that refers to the original, with the receiver first.
   package func reference(of name: StepName, returnedBetween accounts: [AccountKey]) -> [UInt8]? {
     guard let operation = byID[name.id] else { return nil }
     var meant = [name.member]
     if name.member == nil, operation.isGroup {
-      // The refund of a whole group does not say which member each of its steps returns. The texts
-      // of members with other accounts are not for these to read.
+      // The refund of a whole group does not say which leg each of its steps returns. These
+      // accounts must not see the texts of legs between other accounts.
       let all = operation.members
       meant = all.indices.filter { parties(of: all[$0], depth: 1).contains(accounts) }
     }
@@ -44,11 +45,12 @@ package struct Originals: Sendable {
     return texts.count == 1 ? texts.first ?? nil : nil
   }
 
-  /// Whether a reader sees a member with some accounts, in an operation with `all`.
+  /// Decides whether a reader may see a leg, given the leg's accounts and `all` accounts of its
+  /// operation.
   package typealias Sight = (_ accounts: [AccountKey], _ all: [AccountKey]) -> Bool
 
-  /// What a step takes its texts from: the members that it names, their group, and the same for the
-  /// holds that these have ended.
+  /// Returns the operations that a step inherits its reference and metadata from: the legs that it
+  /// refers to, their group, and likewise the holds that those legs have ended.
   package func sources(of name: StepName, for sight: Sight?, depth: Int = 1)
     -> [any OperationContent]
   {
@@ -71,9 +73,9 @@ package struct Originals: Sendable {
       + holds.flatMap { sources(of: $0.name, for: sight, depth: depth + 1) }
   }
 
-  /// The sender and the receiver of each step that a member may make; empty if they are not known.
-  /// With `originalMember`, only that member of a refunded group counts. `within`: the member's own
-  /// operation, which it may refer to even if that was rejected.
+  /// Returns the sender and the receiver of each step that a member may make, or empty if they are
+  /// not known. With `originalMember`, only that member of a refunded group counts. `within` is the
+  /// member's own operation, which it may refer to even if that was rejected.
   package func parties(
     of content: any OperationContent, within own: ClientOperation? = nil,
     originalMember: Int? = nil, depth: Int = 0

@@ -79,7 +79,7 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
 
-  /// Stable name, snake case.
+  /// The stable name, in snake case.
   public var name: String {
     switch self {
     case .applied: "applied"

@@ -1,16 +1,17 @@
 package import Bytes
 package import PlainText
 
-/// Whose limit lowers the amount of a payment. The raw value is its number in the log.
+/// Specifies whose limit may lower the amount of a payment. The raw value is its number in the log.
 package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// No more than the sender has available above zero, and above its floor.
+  /// The payment moves at most what the sender has available above both zero and its floor.
   case sender = 1
-  /// No more than brings the receiver up to its ceiling, or to zero if it has none.
+  /// The payment moves at most what brings the receiver up to its ceiling, or to zero if it has
+  /// none.
   case receiver
-  /// The smaller of the two.
+  /// The payment respects the limits of both the sender and the receiver.
   case both
 
-  /// Its name in requests and answers.
+  /// The value of `balancing` in requests and responses.
   package var name: String {
     switch self {
     case .sender: "sender"
@@ -32,17 +33,18 @@ package struct PaymentOperation {
   package let sender: AccountKey
   /// The account that is paid, in the same currency.
   package let receiver: AccountKey
-  /// Minor units; 0 only in a member of a group. With balancing it is the most to move.
+  /// The amount in minor units, which is the maximum if the payment uses balancing. It may be 0
+  /// only in a leg of a group.
   package private(set) var minorUnits: Int128
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Whose limit lowers the amount.
+  /// The side whose limit may lower the amount.
   package var balancing: Balancing?
-  /// Invariant: false with balancing.
+  /// Invariant: a payment with balancing is never forced.
   package var isForced: Bool = false
   /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
   package private(set) var isAll = false
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
   package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
@@ -51,12 +53,12 @@ package struct PaymentOperation {
     self.minorUnits = minorUnits
   }
 
-  /// A plain payment of at most so many minor units between the same accounts.
+  /// Returns a plain payment of at most this many minor units between the same accounts.
   package func limited(to units: Int128) -> PaymentOperation {
     PaymentOperation(sender: sender, receiver: receiver, minorUnits: min(minorUnits, units))
   }
 
-  /// The operation of a plain payment.
+  /// Creates the operation of a plain payment.
   package init(_ draft: PaymentDraft) {
     self.init(
       sender: AccountKey(name: draft.sender, currency: draft.currency),
@@ -169,7 +171,7 @@ extension PaymentOperation: MoneyOperation {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
-  /// The payment with an id, and with `moved` minor units if that is not nil.
+  /// Returns the payment with an id, and with `moved` minor units if that is not nil.
   func draft(id: TransactionID, moved: Int128?) -> PaymentDraft {
     PaymentDraft(
       id: id, amountMinorUnits: moved ?? minorUnits, currency: sender.currency,

@@ -1,23 +1,23 @@
 package import Bytes
 package import PlainText
 
-/// Moves money back along a payment, a capture, or the members of a group that are one of these.
-/// All refunds of one original together never exceed it.
+/// Moves money back along a payment, a capture, or the legs of a group that are one of these. All
+/// refunds of one original together never exceed it.
 ///
-/// Record: the original's name with the metadata; the amount and the reference, each after u8 1, or
-/// u8 0. Bit 1 of the amount's u8 is set if it is forced.
+/// The record contains: the original's name with the metadata; the amount and the reference, each
+/// after u8 1, or u8 0. Bit 1 of the amount's u8 is set if it is forced.
 package struct RefundOperation {
-  /// The original.
+  /// The payment, capture or group to refund.
   package let payment: StepName
-  /// Nil for all that remains.
+  /// The amount to refund, or nil to refund all that remains.
   package var amount: DecimalAmount?
   package var isForced: Bool = false
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
-  /// Refunds all that remains.
+  /// Creates a refund of all that remains.
   package init(_ payment: StepName) { self.payment = payment }
 }
 
@@ -27,7 +27,8 @@ extension RefundOperation: MoneyOperation {
   package static let fieldNames = ["payment", "member", "amount", "reference", "metadata", "force"]
   package var references: [OperationReference] { [.init(name: payment, mayBePayment: true)] }
 
-  /// Without a member and an amount, it may refund a whole group.
+  /// A refund that specifies neither a leg nor an amount may refund a whole group, with one step
+  /// for each leg.
   package var stepCountMax: Int {
     payment.member == nil && amount == nil ? GroupOperation.memberCountMax : 1
   }

@@ -1,13 +1,13 @@
 import PlainText
 
-/// The field that a rejection is for, where its code does not say which. The raw value is its
-/// number in outcome statements and results.
+/// The field that caused a rejection, for codes that can apply to several fields. The raw value is
+/// its number in outcome statements and results files.
 package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
   case sender = 1
   case receiver, entryCount, balanceMin, balanceMax, availableMin, availableMax
   case through
 
-  /// Its name in requests.
+  /// The field's name in requests.
   package var name: String {
     switch self {
     case .sender: "sender"
@@ -34,7 +34,6 @@ package struct Rejection: Error, Hashable, Sendable {
   /// explains the rejection, so it is not signed and does not count in comparisons.
   package private(set) var originalMember: Int?
 
-  /// A rejection from its parts.
   package init(
     _ code: OutcomeCode, of faulty: FaultyField? = nil, member: Int? = nil,
     originalMember: Int? = nil
@@ -47,40 +46,42 @@ package struct Rejection: Error, Hashable, Sendable {
 
   package func hash(into hasher: inout Hasher) { hasher.combine(word) }
 
-  /// Reads ``storedWord``; nil if it has no code.
+  /// Reads ``storedWord``. Returns nil if it has no code.
   package init?(storedWord: Int64) {
     self.init(word: storedWord & 0xffff_ffff)
     originalMember = storedWord >> 32 > 0 ? Int(storedWord >> 32) - 1 : nil
   }
 
-  /// What results store: ``word``, and from bit 32 on 1 + ``originalMember`` or 0.
+  /// The rejection as results files store it: ``word``, and from bit 32 on 1 + ``originalMember``
+  /// or 0.
   package var storedWord: Int64 { word | Int64(originalMember.map { $0 + 1 } ?? 0) << 32 }
 
-  /// Reads ``word``; nil if it has no code.
+  /// Reads ``word``. Returns nil if it has no code.
   package init?(word: Int64) {
     guard let code = OutcomeCode(rawValue: UInt8(truncatingIfNeeded: word)) else { return nil }
     let faulty = FaultyField(rawValue: UInt8(truncatingIfNeeded: word >> 8))
     self.init(code, of: faulty, member: word >> 16 == 0 ? nil : Int(word >> 16) - 1)
   }
 
-  /// From the lowest byte on: the code, the field or 0, and 1 + the member or 0.
+  /// The rejection packed into an integer. From the lowest byte up, it has the code, the field or
+  /// 0, and 1 + the leg or 0.
   package var word: Int64 {
     Int64(code.rawValue) | Int64(faulty?.rawValue ?? 0) << 8 | Int64(member.map { $0 + 1 } ?? 0)
       << 16
   }
 
-  /// The field of the request that is at fault; nil if there is none, or if it is not known.
+  /// The field of the request that is at fault, or nil if there is none, or if it is not known.
   package var field: String? { faulty?.name ?? explanation(nil).field }
 
-  /// The cause, and the cure if there is one, as a clause.
+  /// A clause that gives the cause of the rejection, and the remedy if there is one.
   package var reason: String { reason(naming: nil) }
 
-  /// The same with the account at fault.
+  /// Returns the cause and the remedy, and names the account at fault.
   package func reason(naming account: AccountKey?) -> String {
     cause(naming: account) + (cure.map { "; " + $0 } ?? "")
   }
 
-  /// The cause alone.
+  /// Returns the cause of the rejection without the remedy.
   package func cause(naming account: AccountKey?) -> String { explanation(account).cause }
 
   /// How many legs, from the first on, are known to have found the holds and payments that they
@@ -96,7 +97,7 @@ package struct Rejection: Error, Hashable, Sendable {
     code == .holdUnknown || code == .paymentUnknown || code == .operationUnknown
   }
 
-  /// The account at fault, if the operation itself names it.
+  /// Returns the account at fault, if the operation itself names it.
   package func account(in operation: ClientOperation) -> AccountKey? {
     let named = operation.members.dropFirst(member ?? 0).first?.accounts ?? []
     if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull, .periodClosed].contains(code)
@@ -114,7 +115,7 @@ package struct Rejection: Error, Hashable, Sendable {
     return faulty == .receiver || code == .aboveCeiling ? .receiver : nil
   }
 
-  /// What the client can do about it; nil if the cause says enough.
+  /// What the client can do about the rejection, or nil if that is obvious from the cause.
   private var cure: String? {
     switch code {
     case .accountsFull: "use existing accounts"

@@ -1,7 +1,7 @@
 import Bytes
 
-/// The first 16 bytes and the length of a name in JSON. Those of the fields and types that exist
-/// are no longer, so they are compared without a loop.
+/// The first 16 bytes and the length of a name in JSON. All known field and type names fit in 16
+/// bytes, so they are compared without a loop.
 struct FieldName: Equatable, Sendable {
   private let head: NameHead
   private let byteCount: Int
@@ -15,7 +15,7 @@ struct FieldName: Equatable, Sendable {
     self = text.withUTF8 { FieldName(0..<$0.count, in: UnsafeRawBufferPointer($0).bytes) }
   }
 
-  /// Whether it has all bytes of the name.
+  /// Whether the name fits in the stored 16 bytes.
   var isWhole: Bool { byteCount <= NameHead.byteCount }
 
   var text: String {
@@ -27,7 +27,7 @@ struct FieldName: Equatable, Sendable {
 
 /// A type of operation with the fields that its requests may have.
 final class RequestType: Sendable {
-  /// The types of whole operations.
+  /// The types that an operation may have outside a group.
   static let operations = EventKind.operationTypes.map {
     RequestType($0, ($0.kind.isDatable ? ["value_date"] : []) + ["transaction_id"])
   }
@@ -35,7 +35,7 @@ final class RequestType: Sendable {
   static let members = GroupOperation.memberTypes.map { RequestType($0, []) }
 
   let type: any OperationContent.Type
-  /// Its `type` in requests.
+  /// The value of `type` in requests.
   let word: FieldName
   let fieldNames: [String]
   let fields: [FieldName]

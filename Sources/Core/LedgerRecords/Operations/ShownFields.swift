@@ -1,23 +1,24 @@
 package import PlainText
 
-/// How JSON has amounts.
+/// The way in which amounts are written in JSON.
 package enum AmountStyle: Sendable {
-  /// As numbers, in the audit's reports.
+  /// Amounts are numbers, as in the audit's reports.
   case number
-  /// As strings, in answers: browsers and generated clients round long numbers.
+  /// Amounts are strings, as in responses, because browsers and generated clients round long
+  /// numbers.
   case text
 }
 
 /// What the JSON of an operation shows besides its record.
 package struct ShownFields {
   let amounts: AmountStyle
-  /// One entry of each step that it has made, if they are known.
+  /// One entry for each step of the operation, if the entries are known.
   var steps: [NamedEntry]
   /// The positions of the members that the reader may not see.
   let hiddenMembers: Set<Int>
   private let firstUnits: Int128?
 
-  /// `moved`: the minor units of the first step, if only they are known.
+  /// `moved` is the minor units of the first step, if only they are known.
   package init(
     _ amounts: AmountStyle, moved: Int128? = nil, steps: [NamedEntry] = [],
     hiddenMembers: Set<Int> = []
@@ -27,7 +28,7 @@ package struct ShownFields {
     )
   }
 
-  /// The minor units of the first step; nil if they are not known.
+  /// The minor units of the first step, or nil if they are not known.
   var moved: Int128? { steps.first?.entry.statedUnits ?? firstUnits }
 }
 
@@ -62,7 +63,7 @@ extension JSONWriter {
     string(currency.appendCode)
   }
 
-  /// Writes what stands for a member or a step that the client may not see.
+  /// Writes the placeholder for a leg or a step that the client may not see.
   package mutating func hidden() {
     beginObject()
     member("hidden", true)

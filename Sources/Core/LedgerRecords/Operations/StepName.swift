@@ -3,15 +3,16 @@ package import PlainText
 
 /// How a request names a hold or a payment: by its id, and its position if that is a group's.
 ///
-/// In a record: the id as u8 length and ASCII, then u8 0, or 1 + the member. Bit 7 of that byte is
-/// set if texts follow the name: u8 1 and a reference or u8 0, and metadata. One of them is given.
+/// The record contains: the id as u8 length and ASCII, then u8 0, or 1 + the member. Bit 7 of that
+/// byte is set if texts follow the name: u8 1 and a reference or u8 0, and metadata. One of them is
+/// given.
 package struct StepName: Hashable, Sendable {
   /// The id of the operation.
   package let id: TransactionID
-  /// The position in its group, from 0.
+  /// The leg's position in its group, counted from 0.
   package let member: Int?
 
-  /// A name from its parts. Precondition: a group can have the member.
+  /// Creates a name from its parts. Precondition: a group can have the member.
   package init(_ id: TransactionID, member: Int? = nil) { (self.id, self.member) = (id, member) }
 
   /// Reads the id in `field`, and `member`.
@@ -63,7 +64,7 @@ package struct StepName: Hashable, Sendable {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
-  /// Hashes a text id at once: an array would hash each byte by itself.
+  /// Hashes a text id in one call, because an array would hash each byte separately.
   package func hash(into hasher: inout Hasher) {
     switch id.form {
     case .compact: hasher.combine(id)
@@ -72,7 +73,7 @@ package struct StepName: Hashable, Sendable {
     hasher.combine(member ?? -1)
   }
 
-  /// For people.
+  /// The name for display.
   package var text: String { id.text + (member.map { " (member \($0))" } ?? "") }
 
   /// Writes the id as `field`, and `member` if there is one.
@@ -91,20 +92,20 @@ package struct StepName: Hashable, Sendable {
 /// The accounts whose holds and payments a client may refer to. The node that receives a request
 /// may not know the original yet, so the ledger checks this.
 ///
-/// In a record: both lists, each as u8 count and texts.
+/// The record contains: both lists, each as u8 count and texts.
 package struct OperationScope: Hashable, Sendable {
-  /// The prefixes of its role `pay`, or in an annotation of its role `annotate`. An empty one
-  /// covers all accounts.
+  /// The prefixes of the client's role `pay`, or in an annotation of its role `annotate`. An empty
+  /// one covers all accounts.
   package let paying: [[UInt8]]
-  /// The prefixes of its role `capture`.
+  /// The prefixes of the client's role `capture`.
   package let capturing: [[UInt8]]
 
-  /// A scope from the prefixes of a principal's rules.
+  /// Creates a scope from the prefixes of a principal's rules.
   package init(paying: [[UInt8]], capturing: [[UInt8]]) {
     (self.paying, self.capturing) = (paying, capturing)
   }
 
-  /// Copies a checked scope out of its record; nil if the range is empty.
+  /// Copies a checked scope out of its record. Returns nil if the range is empty.
   package init?(_ checked: RecordRange, in bytes: borrowing RawSpan) {
     guard !checked.isEmpty else { return nil }
     var (reader, lists) = (ByteReader(checked.range), [[[UInt8]]](repeating: [], count: 2))
@@ -131,17 +132,17 @@ package struct OperationScope: Hashable, Sendable {
     }
   }
 
-  /// Whether the client may pay from an account, and so refund what that has received.
+  /// Returns whether the client may pay from an account, and so refund what that has received.
   package func mayPay(from name: [UInt8]) -> Bool { paying.contains { name.starts(with: $0) } }
 
-  /// Whether the client may refer to everything that one with another scope may.
+  /// Returns whether the client may refer to everything that one with another scope may.
   package func includes(_ other: OperationScope?) -> Bool {
     guard let other else { return paying.contains([]) }
     return other.paying.allSatisfy(mayPay)
       && other.capturing.allSatisfy { name in capturing.contains { name.starts(with: $0) } }
   }
 
-  /// Whether the client may capture and void a hold between these accounts.
+  /// Returns whether the client may capture and void a hold between these accounts.
   package func mayEndHold(from sender: [UInt8], to receiver: [UInt8]) -> Bool {
     mayPay(from: sender) || capturing.contains { receiver.starts(with: $0) }
   }
@@ -150,7 +151,8 @@ package struct OperationScope: Hashable, Sendable {
 /// An operation, or a member of it, that another one refers to.
 package struct OperationReference: Hashable, Sendable {
   package let name: StepName
-  /// Whether it may be a payment of which the ledger has no facts. Then its record is read.
+  /// Whether the target may be a payment that the ledger does not keep in memory. Its record is
+  /// then read from the log.
   package let mayBePayment: Bool
 
   package init(name: StepName, mayBePayment: Bool) {

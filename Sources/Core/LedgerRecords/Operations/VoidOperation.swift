@@ -3,16 +3,14 @@ package import PlainText
 
 /// Ends a hold, and releases all that remains of it, also between frozen accounts.
 ///
-/// Record: the hold's name with the texts.
+/// The record contains: the hold's name with the texts.
 package struct VoidOperation {
-  /// The hold.
   package let hold: StepName
-  /// Free text; never empty.
+  /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
-  /// Never empty.
+  /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
-  /// Voids this hold.
   package init(_ hold: StepName) { self.hold = hold }
 }
 

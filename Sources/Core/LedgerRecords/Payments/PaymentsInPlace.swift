@@ -1,13 +1,13 @@
 import Bytes
 
-/// The places of a payment's fields in a request, where they stand without escapes.
+/// The byte ranges of a payment's fields in a request, for fields that contain no JSON escapes.
 package struct PaymentRanges {
-  /// Fields that are present. The amount is decimal text.
+  /// The ranges of the required fields. The amount is decimal text.
   package var amount, sender, receiver, id: Range<Int>
-  /// Nil if absent.
+  /// The ranges of the optional fields, each of which is nil if the field is absent.
   package var currency, reference: Range<Int>?
 
-  /// A payment without a currency and a reference.
+  /// Creates a payment without a currency and a reference.
   package init(amount: Range<Int>, sender: Range<Int>, receiver: Range<Int>, id: Range<Int>) {
     (self.amount, self.sender, self.receiver, self.id) = (amount, sender, receiver, id)
   }
@@ -18,11 +18,11 @@ package struct PaymentsInPlace {
   /// The payments so far, in order.
   package var submissions: [SubmittedRecords] = []
   private let rules: PaymentRules
-  /// As in a record; empty without one.
+  /// The principal, encoded as in a record. It is empty if there is none.
   private let principal: [UInt8]
   private var payload = ByteWriter(capacity: 512)
 
-  /// No payments yet. `principal`: who sent them.
+  /// Creates an empty list for the payments that `principal` has sent.
   package init(rules: PaymentRules, principal: String?) {
     var name = ByteWriter()
     if let principal { ClusterMember.encode(principal, into: &name) }

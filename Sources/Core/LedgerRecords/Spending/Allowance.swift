@@ -5,7 +5,7 @@ package import Bytes
 /// Nothing visits the accounts when a period ends or an era begins. An allowance catches up with
 /// both when it is next used or read.
 package struct Allowance: Hashable, Sendable, BitwiseCopyable {
-  /// The most bytes that ``write(to:)`` writes.
+  /// The maximum number of bytes that ``write(to:)`` writes.
   package static var byteCountMax: Int { 9 + 2 * ByteOutput.varint128ByteCountMax }
 
   /// The minor units that were counted in the period. Forced postings can take it above the limit.

@@ -80,7 +80,7 @@ package struct SpendingLimit: Hashable, Sendable, BitwiseCopyable {
     writer.append(atMost: 1 + ByteOutput.varint128ByteCountMax) { write(to: &$0) }
   }
 
-  /// Describes the limit for people.
+  /// Describes the limit for display.
   func text(in currency: Currency) -> String {
     "spending limit \(Amount.text(minorUnits: minorUnits, currency: currency)) per \(period.name)"
   }

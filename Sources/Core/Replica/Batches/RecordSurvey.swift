@@ -3,10 +3,11 @@ import LedgerRecords
 import Bytes
 package import SegmentLog
 
-/// What a check of records for the log has found. Each is readable and of a kind allowed there.
+/// The result of checking records before they are logged. Every record is readable, and of a kind
+/// that a log may contain.
 struct RecordSurvey {
   private(set) var count = 0
-  /// Number of changes of members.
+  /// The number of membership changes.
   private(set) var membershipCount = 0
   /// Whether a record sets the log's feature level, or is a restore mark.
   private(set) var needsOwnBatch = false
@@ -33,10 +34,10 @@ struct RecordSurvey {
 }
 
 extension Batch {
-  /// The feature level that the records need; nil unless they are sound. Sound records are
-  /// readable, match the count in the header, are of kinds allowed in a log, and include a change
-  /// of members exactly if the header says so. Such a change, one of the level, and a restore mark
-  /// are alone in their batches.
+  /// The feature level that the records need, or nil unless they are sound. Sound records are
+  /// readable, match the count in the header, are of kinds allowed in a log, and include a
+  /// membership change exactly if the header says so. Such a change, one of the level, and a
+  /// restore mark are alone in their batches.
   var levelOfSoundRecords: Int64? {
     recordsVerdict { batch in
       guard let survey = try? RecordSurvey(batch.records), survey.count == batch.header.count,
@@ -50,7 +51,7 @@ extension Batch {
   /// Checks the records now, so that the replica need not do it.
   package func checkRecords() { _ = levelOfSoundRecords }
 
-  /// The feature level that this batch gives the log; nil if it sets none.
+  /// The feature level that this batch gives the log, or nil if it sets none.
   package var raisedLevel: Int64? {
     guard header.count == 1 else { return nil }
     let records = records

@@ -7,18 +7,18 @@ import SegmentLog
 package struct Outdatedness: Hashable, Sendable {
   /// The peer that has the restored history.
   package let peer: NodeID
-  /// Its restore marks.
+  /// The peer's restore marks.
   package let marks: RestoreLineage
-  /// Whether it also holds after a restart: the peer has proved its key, and its marks continue
-  /// this node's. Other reasons may end when further nodes are restored.
+  /// Whether the proof still holds after a restart, because the peer has proved its key and its
+  /// marks continue this node's. Other proofs may lapse when further nodes are restored.
   package let isLasting: Bool
 
-  /// The form in which a node remembers it: the peer's number and the line of its marks.
+  /// The proof as a node stores it: the peer's number and the line of its marks.
   package var text: String { "\(peer.rawValue) \(marks.line ?? "")" }
 }
 
 extension Outdatedness {
-  /// Reads ``text``; nil if it is malformed.
+  /// Reads ``text``. Returns nil if it is malformed.
   package init?(text: String) {
     let parts: [Substring] = text.split(separator: " ", maxSplits: 1)
     guard parts.count == 2, let peer = UInt16(parts[0]), peer > 0,
@@ -38,14 +38,15 @@ struct KnownHistories {
     let isAuthenticated: Bool
   }
 
-  /// The marks after each batch that has added one and was not applied at the start, ascending.
+  /// The marks after each batch that has added one and was not applied at the start, in ascending
+  /// order.
   var logged: [(index: LogIndex, marks: RestoreLineage)] = []
   /// The last history that each peer has announced.
   var peers: [NodeID: PeerHistory] = [:]
   var diverged: [NodeID: Divergence] = [:]
   /// For a peer whose log was found to contradict this one: the id of its newest mark.
   var contradictingMarks: [NodeID: UInt64] = [:]
-  /// What the peers were told last; nil before the first time.
+  /// The history that was last announced to the peers, or nil if none was.
   var announced: (marks: RestoreLineage, appliedCount: UInt32)?
   /// Whether this node or a peer has or owes a mark. Most clusters never do, and skip all checks.
   var isAnyKnown: Bool

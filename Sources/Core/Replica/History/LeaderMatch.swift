@@ -14,8 +14,8 @@ struct LeaderMatch {
   /// The highest index that a leader has committed in a log that was known to equal this one.
   var committed: LogIndex = .zero
 
-  /// The index through which the log equals that of the leader of `term`. `leader` is nil if this
-  /// node no longer hears from it.
+  /// Returns the index through which the log equals that of the leader of `term`. `leader` is nil
+  /// if this node no longer hears from it.
   func index(of leader: NodeID?, in term: Term) -> LogIndex {
     term == self.term && leader ?? self.leader == self.leader ? index : .zero
   }

@@ -4,19 +4,20 @@ import Raft
 
 /// What a node reports to its peers about its log history, in its greeting and after a change.
 package struct PeerHistory: Hashable, Sendable {
-  /// The newest restore marks in its log, committed or not.
+  /// The newest restore marks in the node's log, committed or not.
   package var marks: RestoreLineage = RestoreLineage()
-  /// The number of marks that its log must reach; 0 if it owes none.
+  /// The number of restore marks that the node's log must contain after its restore, or 0 if no
+  /// mark is pending.
   package var owedMarkCount: UInt32 = 0
-  /// The last batch that it has applied.
+  /// The last batch that the node has applied.
   package var applied: EntryID = .zero
-  /// The last event that it has applied.
+  /// The last event that the node has applied.
   package var appliedSequence: EventSequence = .zero
 
-  /// The history of an empty log.
+  /// Creates the history of an empty log.
   package init() {}
 
-  /// Its marks, if it has applied the newest one.
+  /// The node's marks, if it has applied the newest one.
   var committedMarks: RestoreLineage? {
     marks.count > 0 && marks.sequence <= appliedSequence ? marks : nil
   }

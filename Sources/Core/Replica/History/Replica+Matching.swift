@@ -2,7 +2,7 @@ import Bytes
 import Raft
 import SegmentLog
 
-/// Whether this node's log is a prefix of its leader's, by hashes.
+/// These methods use hashes to establish whether this node's log is a prefix of its leader's.
 extension Replica {
   /// The index through which the log is known to equal the leader's.
   var matchedIndex: LogIndex { match.index(of: raft.leader, in: raft.term) }
@@ -34,10 +34,10 @@ extension Replica {
     match.committed = max(match.committed, min(raft.commit, matchedIndex))
   }
 
-  /// Whether consensus may see an append request whose batches chain to this log. It must not
-  /// acknowledge an uncommitted entry of the leader's term that only has the same index and term
-  /// here, because the leader would count a copy that does not exist. A leader of the same history
-  /// sends that entry again.
+  /// Returns whether consensus may see an append request whose batches chain to this log. It must
+  /// not acknowledge an uncommitted entry of the leader's term that only has the same index and
+  /// term here, because the leader would count a copy that does not exist. A leader of the same
+  /// history sends that entry again.
   mutating func mayAcknowledge(_ request: AppendRequest, _ batches: [Batch], from peer: NodeID)
     -> Bool
   {

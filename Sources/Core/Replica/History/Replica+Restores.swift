@@ -31,7 +31,7 @@ extension Replica {
     return history
   }
 
-  /// A batch was appended to the log.
+  /// Records the restore mark of a batch that was appended to the log, if it has one.
   mutating func noteMark(of batch: Batch) {
     guard let mark = batch.restoreMark else { return }
     histories.isAnyKnown = true
@@ -50,7 +50,8 @@ extension Replica {
       noteMissingLevel(FeatureLevel.restoreMarks, for: RestoreMark.name, into: &effects)
       return false
     }
-    // A member that owes more says so again. So a false count costs one mark a second at most.
+    // A member that still needs a mark asks again, so a wrong count causes at most one mark per
+    // second.
     for debtor in debtors { histories.peers[debtor]?.owedMarkCount = marks.count }
     let mark: RestoreMark = RestoreMark(
       stamp: batchStamp(reading), id: UInt64.random(in: 1 ... .max, using: &histories.random),
@@ -78,8 +79,8 @@ extension Replica {
 // MARK: - Comparing histories
 
 extension Replica {
-  /// Whether a peer's committed log and this node's are known to differ. If neither has committed
-  /// beyond the point where the other was restored, one of them merely lags.
+  /// Returns whether a peer's committed log and this node's are known to differ. If neither has
+  /// committed beyond the point where the other was restored, one of them merely lags.
   func diverges(from theirs: PeerHistory, of peer: NodeID) -> Bool {
     guard configuration.historyCanary != .ignoresRestoreMarks else { return false }
     let own: RestoreLineage = state.cluster.restores
@@ -94,19 +95,19 @@ extension Replica {
         || raft.term(at: theirs.applied.index) != theirs.applied.term)
   }
 
-  /// Whether the peer has another history, so that its messages are ignored.
+  /// Returns whether the peer has another history, so that its messages are ignored.
   package func hasOtherHistory(_ peer: NodeID) -> Bool {
     !histories.diverged.isEmpty && histories.diverged[peer]?.isAuthenticated == true
   }
 
-  /// Whether this node may vote for the peer. A log without this node's newest mark may look more
-  /// up to date by its terms, but its terms may be those of an abandoned history.
+  /// Returns whether this node may vote for the peer. A log without this node's newest mark may
+  /// look more up to date by its terms, but its terms may be those of an abandoned history.
   func holdsNewestMark(_ peer: NodeID) -> Bool {
     (histories.peers[peer] ?? PeerHistory()).marks.contains(loggedMarks) != false
       || configuration.historyCanary == .ignoresRestoreMarks
   }
 
-  /// Records the history that a peer with the right key has announced; nil if it announces none.
+  /// Records the history that a peer with the right key has announced, or nil if it announces none.
   mutating func note(_ theirs: PeerHistory?, of peer: NodeID) {
     histories.peers[peer] = theirs
     if theirs?.owedMarkCount ?? 0 > 0 { histories.isAnyKnown = true }
@@ -115,14 +116,16 @@ extension Replica {
     }
   }
 
-  /// The same for a connected peer. The runtime closes the connection if the histories differ.
+  /// Records the history that a connected peer has announced. The runtime closes the connection if
+  /// the histories differ.
   mutating func take(_ theirs: PeerHistory?, of peer: NodeID, into effects: inout [ReplicaEffect]) {
     let wasKnown: Bool = hasOtherHistory(peer)
     note(theirs, of: peer)
     if hasOtherHistory(peer), !wasKnown { membersChanged(into: &effects) }
   }
 
-  /// A peer's batches contradict the committed log, or the peer has found that they would.
+  /// Records that a peer's batches contradict the committed log, or that the peer has found such a
+  /// conflict.
   mutating func noteContradiction(by peer: NodeID, into effects: inout [ReplicaEffect]) {
     guard let theirs = histories.peers[peer] else { return }
     histories.contradictingMarks[peer] = theirs.committedMarks?.ids.first
@@ -137,16 +140,16 @@ extension Replica {
       diverges(from: theirs, of: peer) ? .init(history: theirs, isAuthenticated: false) : nil
   }
 
-  /// Whether a node that announced this history knew nothing of this node's last restore.
+  /// Returns whether a node that announced this history knew nothing of this node's last restore.
   package func precedesRestore(_ earlier: PeerHistory) -> Bool {
     earlier.marks.contains(loggedMarks) == false
       || owesMark && max(earlier.marks.count, earlier.owedMarkCount) < configuration.owedMarkCount
   }
 
-  /// The history that a peer has announced last.
+  /// Returns the history that a peer has announced last.
   package func history(of peer: NodeID) -> PeerHistory? { histories.peers[peer] }
 
-  /// Why this node's history is an abandoned one; nil if it is not known to be.
+  /// Why this node's history is an abandoned one, or nil if it is not known to be.
   ///
   /// One voter decides that if its marks continue this node's. After two restores from one backup
   /// neither continues the other, and the history with a majority counts.

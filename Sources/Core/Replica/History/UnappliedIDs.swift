@@ -14,8 +14,8 @@ struct UnappliedIDs {
 }
 
 extension Replica {
-  /// The unapplied ids while no leader continues this log. Otherwise they change too often, and the
-  /// leader decides what becomes of them.
+  /// Returns the unapplied ids, but only while no leader continues this log. With a leader they
+  /// change too often, and the leader decides their outcome.
   mutating func stuckIDs() -> Set<TransactionID> {
     if raft.leader != nil, historyObstacle == nil {
       unapplied = nil

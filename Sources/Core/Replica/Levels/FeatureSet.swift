@@ -2,17 +2,16 @@ package import LedgerRecords
 
 /// The features that a node knows. Only the simulator and tests use other values than the defaults.
 package struct FeatureSet: Sendable {
-  /// An invented feature. It lets the simulator use the gates for clients' records and for
-  /// checkpoints, whichever real features there are.
+  /// An invented feature, with which the simulator exercises the level checks for records and
+  /// checkpoints independently of the real features.
   package struct Trial: Sendable {
     /// Whether a record needs the level.
     package let isNeededBy: @Sendable (Record, borrowing RawSpan) -> Bool
-    /// A line of checkpoints from that level on.
+    /// A line that checkpoints contain from the feature's level on.
     package let line: String
     /// The level of the feature.
     package let level: Int64
 
-    /// A feature from its parts.
     package init(
       line: String, level: Int64,
       isNeededBy: @escaping @Sendable (Record, borrowing RawSpan) -> Bool
@@ -33,12 +32,12 @@ package struct FeatureSet: Sendable {
 
   /// The highest level that the node knows. Invariant: at most ``Ledger/FeatureLevel/current``.
   package var level = FeatureLevel.current
-  /// The invented feature; nil outside the simulator and tests.
+  /// The invented feature, or nil outside the simulator and tests.
   package var trial: Trial?
-  /// The injected fault; nil outside the simulator.
+  /// The injected fault, or nil outside the simulator.
   package var canary: Canary?
 
-  /// The features of this version.
+  /// Creates the features of this version.
   package init() {}
 
   /// The invented lines of checkpoints that this node knows.
@@ -47,7 +46,8 @@ package struct FeatureSet: Sendable {
     return [CheckpointLine(text: trial.line, featureLevel: trial.level)]
   }
 
-  /// The level that records need on this node. `stated`: the level that they state themselves.
+  /// Returns the level that records need on this node. `stated` is the level that they state
+  /// themselves.
   func level(of records: [UInt8], stated: Int64) -> Int64 {
     guard let trial, trial.level > stated else { return stated }
     let span = records.span.bytes

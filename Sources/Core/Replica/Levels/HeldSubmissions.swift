@@ -1,26 +1,26 @@
 import LedgerRecords
 
 /// Submissions of this node's clients that wait until the log has the feature level that they need.
-/// They have no stamps yet, and no other node has seen them.
+/// They have no timestamps yet, and no other node has seen them.
 struct HeldSubmissions {
   struct Held {
     let submission: Submission
-    /// The level that its records need.
+    /// The level that the submission's records need.
     let level: Int64
-    /// The tick of its arrival.
+    /// The tick of the submission's arrival.
     let tick: Int
   }
 
-  /// In order of arrival.
+  /// The waiting submissions, in order of arrival.
   private var held: [Held] = []
-  /// Number of records in all submissions.
+  /// The number of records in all submissions.
   private(set) var recordCount = 0
   /// The tick from which on the leader is asked for the level, or asked again.
   var askTick = 0
 
   var isEmpty: Bool { held.isEmpty }
 
-  /// The lowest level that a submission needs; nil if there is none.
+  /// The lowest level that a submission needs, or nil if there is none.
   var lowestLevel: Int64? { held.lazy.map(\.level).min() }
 
   mutating func add(_ submission: Submission, level: Int64, tick: Int) {

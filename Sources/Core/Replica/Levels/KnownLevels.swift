@@ -3,7 +3,8 @@ import Bytes
 
 /// What a node knows of the feature levels of its peers and of its log.
 struct KnownLevels {
-  /// Ticks for which the level of a refused node is remembered. Such a node dials again sooner.
+  /// The number of ticks for which the level of a refused node is remembered. Such a node
+  /// reconnects within that time.
   private static let refusedTicksMax = 2000
 
   /// The levels of the connected peers. A peer without a connection has none: it may come back with
@@ -13,14 +14,14 @@ struct KnownLevels {
   private var refused: [NodeID: (level: Int64, tick: Int)] = [:]
   /// The lowest level that any peer has announced since the start.
   private(set) var lowestAnnounced = Int64.max
-  /// The batches that set the log's level and were not applied at the start, ascending.
+  /// The batches that set the log's level and were not applied at the start, in ascending order.
   private var raises: [(index: LogIndex, level: Int64)] = []
   /// Whether this process has seen the cluster begin, and the log does not have its first level
   /// yet.
   var isFounding = false
   /// The level that this node, as leader, last reported as missing for a proposal of its own.
   var reportedMissing: Int64?
-  /// Whether the node has reported that its change of members fits no level.
+  /// Whether the node has already logged that no feature level can express its membership change.
   var hasReportedUnfit = false
 
   mutating func connect(_ peer: NodeID, level: Int64) {
@@ -31,13 +32,14 @@ struct KnownLevels {
 
   mutating func disconnect(_ peer: NodeID) { connected[peer] = nil }
 
-  /// Records that a node was refused for this level; nil if its level was no obstacle.
+  /// Records that a node was refused for this level, or nil if its level was no obstacle.
   mutating func setRefused(_ peer: NodeID, level: Int64?, tick: Int) {
     refused = refused.filter { tick - $0.value.tick < Self.refusedTicksMax }
     refused[peer] = level.map { ($0, tick) }
   }
 
-  /// The level of a peer that is connected, or was refused for its level just now; otherwise nil.
+  /// Returns the level of a peer that is connected, or was refused for its level just now;
+  /// otherwise nil.
   func level(of peer: NodeID, tick: Int) -> Int64? {
     connected[peer]
       ?? refused[peer].flatMap { tick - $0.tick < Self.refusedTicksMax ? $0.level : nil }
@@ -47,7 +49,8 @@ struct KnownLevels {
 
   mutating func truncate(from index: LogIndex) { raises.removeAll { $0.index >= index } }
 
-  /// The level that the last recorded raise up to `index` sets; the first level if there is none.
+  /// Returns the level that the last recorded raise up to `index` sets; the first level if there is
+  /// none.
   func raised(through index: LogIndex) -> Int64 {
     raises.last { $0.index <= index }?.level ?? FeatureLevel.first
   }

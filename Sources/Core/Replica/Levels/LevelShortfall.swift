@@ -4,19 +4,17 @@ package import Bytes
 package struct LevelShortfall: Hashable, Sendable {
   /// The level that is needed.
   package let needed: Int64
-  /// The member.
   package let member: NodeID
-  /// The member's level; nil if it does not answer, so that its version is not known.
+  /// The member's level, or nil if it does not respond, so that its version is not known.
   package let announced: Int64?
 
-  /// A shortfall from its parts.
   package init(needed: Int64, member: NodeID, announced: Int64?) {
     self.needed = needed
     self.member = member
     self.announced = announced
   }
 
-  /// The reason as a clause, for clients and operators. `name`: that of the member.
+  /// Returns the reason as a clause, for clients and operators. `name` is that of the member.
   package func reason(name: String) -> String {
     guard let announced else {
       return "feature level \(needed) is needed, and \(name) does not answer, so its level is not"

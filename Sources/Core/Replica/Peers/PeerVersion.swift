@@ -7,18 +7,23 @@ import ClockSync
 package enum PeerVersion {
   /// The oldest version that this build supports.
   package static let oldest: UInt16 = 11
-  /// The request to raise the feature level, and the answer that names a member.
+  /// This version adds the request to raise the feature level, and the response that names a
+  /// member.
   package static let levelRequests: UInt16 = 12
-  /// The term in which requested batches were committed, leap seconds, and long client addresses.
+  /// This version adds the term in which requested batches were committed, leap seconds, and long
+  /// client addresses.
   package static let additions: UInt16 = 13
-  /// Files of results. Without them, a node replays its own log. The request to set a zone.
+  /// This version adds the request to set a time zone, and the transfer of results files, without
+  /// which a node replays its own log.
   package static let results: UInt16 = 14
-  /// The history of a node's log, in its greeting and as a frame, and the refusal of another one.
+  /// This version adds the history of a node's log, in its greeting and as a frame, and the refusal
+  /// of a different history.
   package static let histories: UInt16 = 15
   /// The newest version that this build supports.
   package static let newest = histories
 
-  /// The version of a connection with a peer that supports these; nil if there is no common one.
+  /// Returns the version of a connection with a peer that supports these, or nil if there is no
+  /// common one.
   package static func agreed(with theirs: ClosedRange<UInt16>) -> UInt16? {
     theirs.overlaps(oldest...newest) ? min(theirs.upperBound, newest) : nil
   }
@@ -44,8 +49,8 @@ extension PeerMessage {
     }
   }
 
-  /// What is sent for this message on a connection of that version: the message, or its nearest
-  /// equivalent there. Nil if there is none; the message then counts as lost.
+  /// Returns what is sent for this message on a connection of that version: the message, or its
+  /// nearest equivalent there. Returns nil if there is none; the message then counts as lost.
   package func expressed(in agreed: UInt16) -> PeerMessage? {
     guard version > agreed else { return self }
     if case .batchesRequest(var request) = self {

@@ -38,7 +38,7 @@ package enum OtherVersion: Error, Hashable, Sendable {
     }
   }
 
-  /// A path as one word of a shell's command line.
+  /// Returns a path as one word of a shell's command line.
   package static func shellWord(_ path: String) -> String {
     let isPlain = path.utf8.allSatisfy { byte in
       (0x2B...0x3A).contains(byte) || (0x61...0x7A).contains(byte | 0x20) || byte == 0x5F
@@ -50,7 +50,8 @@ package enum OtherVersion: Error, Hashable, Sendable {
   }
 
   /// Finds the version of a data directory, a backup or a directory of segments from its hard state
-  /// and its first and last file headers. Nil if none that can be read is of another version.
+  /// and its first and last file headers. Returns nil if none that can be read is of another
+  /// version.
   ///
   /// `prefersSegments`: reads the hard state only if there is no segment.
   package init?(
@@ -79,14 +80,15 @@ package enum OtherVersion: Error, Hashable, Sendable {
     self = first
   }
 
-  /// The version of the hard state in `directory`. Nil if it is this version, or cannot be read.
+  /// Creates the version of the hard state in `directory`. Returns nil if it is this version, or
+  /// cannot be read.
   package init?(hardStateIn directory: String, _ files: some LogFileSystem) {
     guard let version = HardStateRecord.otherVersion(in: directory, files) else { return nil }
     self = version
   }
 
-  /// The version of the segment at `path`, which belongs to `directory`. Nil if it is this version,
-  /// or if its file header cannot be read.
+  /// Creates the version of the segment at `path`, which belongs to `directory`. Returns nil if it
+  /// is this version, or if its file header cannot be read.
   package init?(segment path: String, of directory: String, _ files: some LogFileSystem) {
     guard let file = try? files.open(path, .read),
       let start = try? file.read(at: 0, count: SegmentHeader.byteCount),
@@ -127,8 +129,8 @@ extension BatchError {
 }
 
 extension LogError {
-  /// The frame of a newer version that caused this error in the log at `directory`; nil if the
-  /// error has another cause.
+  /// Returns the frame of a newer version that caused this error in the log at `directory`, or nil
+  /// if the error has another cause.
   package func newerVersion(in directory: String) -> OtherVersion? {
     guard case .damaged(let segment, _, let index, let reason, _) = self, reason.isOfNewerVersion
     else { return nil }
@@ -138,11 +140,11 @@ extension LogError {
 }
 
 extension SegmentFormat {
-  /// Most bytes of a file header or a batch header in any version.
+  /// The maximum number of bytes in a file header or a batch header in any version.
   static let headerByteCountMax = 4096
 
-  /// The version of the header with this tag at `offset`, if it is a newer one. In every version a
-  /// header has the version after its tag, and ends with its check.
+  /// Returns the version of the header with this tag at `offset`, if it is a newer one. In every
+  /// version a header has the version after its tag, and ends with its check.
   static func newerVersion(ofHeader tag: UInt32, at offset: Int, in bytes: borrowing RawSpan)
     -> UInt16?
   {

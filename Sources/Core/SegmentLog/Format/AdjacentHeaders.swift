@@ -50,7 +50,8 @@ package struct AdjacentHeaders {
 
 /// Collects messages that begin with the tag of a batch header, and hashes them together.
 struct HeaderMessages {
-  /// The hash function puts one common byte before all messages, so the tag's first is left out.
+  /// The hash function puts one common byte before all messages, so the messages omit the tag's
+  /// first byte.
   private static let prefix: UInt8 = UInt8(truncatingIfNeeded: FrameTag.batchHeader)
 
   private var bytes: [UInt8] = []

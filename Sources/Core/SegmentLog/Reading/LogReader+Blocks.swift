@@ -9,7 +9,7 @@ package struct BatchPart: Sendable {
   package let records: [UInt8]
   private let ends: [Int]
 
-  /// Nil unless the bytes are `count` whole records.
+  /// Returns nil unless the bytes are `count` whole records.
   fileprivate init?(_ header: BatchHeader, from first: Int, count: Int, records: [UInt8]) {
     guard let ends = BlockLayout.recordEnds(in: records.span.bytes), ends.count == count, count > 0
     else { return nil }
@@ -18,12 +18,12 @@ package struct BatchPart: Sendable {
     (self.header, self.records, self.ends) = (header, records, ends)
   }
 
-  /// All records of a batch; nil if it has none.
+  /// All records of a batch. Returns nil if it has none.
   package init?(_ batch: Batch) {
     self.init(batch.header, from: 0, count: batch.header.count, records: batch.records)
   }
 
-  /// The range of an event's record. Precondition: it is one of ``events``.
+  /// Returns the range of an event's record. Precondition: it is one of ``events``.
   package func range(of sequence: EventSequence) -> Range<Int> {
     let place = Int(sequence.rawValue - events.lowerBound.rawValue)
     return (place == 0 ? 0 : ends[place - 1])..<ends[place]
@@ -40,15 +40,15 @@ package final class BlockDecoder {
 /// Where the blocks of a batch are in its file. Finding a block takes a read for each one before
 /// it, so readers keep what they have found.
 struct BlockPlaces {
-  /// A position of the log. The generation changes when the log is cut.
+  /// A position in the log. The generation changes when the log is truncated.
   struct Key: Hashable {
     let generation, serial, offset: UInt64
   }
 
-  /// So many are kept, in about 3 MB.
+  /// The number of batches whose block positions are cached, which takes about 3 MB.
   static let countMax: Int = 4096
-  /// Length of a frame's header, and its flags: independent blocks with checksums, and the content
-  /// size.
+  /// The length of a frame's header, and its flags: independent blocks with checksums, and the
+  /// content size.
   private static let frameHead: (byteCount: Int, flags: UInt8) = (15, 0x78)
 
   let header: BatchHeader
@@ -57,7 +57,7 @@ struct BlockPlaces {
   /// The offsets of the first blocks.
   private(set) var starts: [UInt64]
 
-  /// Nil if the frame has another layout.
+  /// Returns nil if the frame has another layout.
   init?(_ header: BatchHeader, at offset: UInt64, _ window: inout ReadWindow<some LogFile>)
     throws(LogError)
   {
@@ -70,7 +70,7 @@ struct BlockPlaces {
     (starts, end) = ([frame + UInt64(head.count)], frame + UInt64(header.frameByteCount))
   }
 
-  /// The header of the frame, followed by one block; nil if the frame has no such block.
+  /// Returns the header of the frame, followed by one block, or nil if the frame has no such block.
   mutating func headerAndBlock(_ number: Int, _ window: inout ReadWindow<some LogFile>)
     throws(LogError) -> [UInt8]?
   {
@@ -94,10 +94,12 @@ struct BlockPlaces {
 }
 
 extension LogReader {
-  /// Returns the records of the block that contains an event; nil if the log does not contain it.
+  /// Returns the records of the block that contains an event, or nil if the log does not contain
+  /// it.
   ///
   /// They are checked by the block's checksum, not by the batch's hash: that would take the whole
-  /// batch. If the block is damaged, or the frame has another layout, it does read the whole batch.
+  /// batch. If the block is corrupted, or the frame has another layout, it does read the whole
+  /// batch.
   package func part(containing sequence: EventSequence, with decoder: BlockDecoder = BlockDecoder())
     throws(LogError) -> BatchPart?
   {

@@ -1,7 +1,7 @@
 /// A section of a file in memory. It moves forward to the requested bytes.
 struct ReadWindow<File: LogFile> {
   let file: File
-  /// Offset up to which it reads more than is requested.
+  /// The offset up to which the window reads ahead.
   let end: UInt64
   /// Bytes read in one step, unless more are requested.
   var stepByteCount: Int
