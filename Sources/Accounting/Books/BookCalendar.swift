@@ -4,27 +4,27 @@ import HybridTime
 package import PlainText
 package import Ledger
 
-/// Says to which day an operation belongs. It follows from the log alone.
+/// Determines the booking date of each operation, from the log alone.
 package struct BookCalendar: Hashable, Sendable {
   /// An applied `close_period`.
   package struct Closing: Hashable, Sendable {
     package let through: Day
     package let sequence: EventSequence
     package let id: String
-    /// Its corrected time, nanoseconds since 1970.
+    /// The closing's corrected time, in nanoseconds since 1970.
     package let time: Int64
-    /// With the offsets of the days that it closed.
+    /// The time zone, with its UTC offsets for the days that were closed.
     let zone: BookZone
   }
 
   /// The zone of the open days, as the last closing or change of the rule has stated it.
   package var zone = BookZone.utc
-  /// Ascending by day and by event.
+  /// The applied closings, sorted by day and by sequence.
   package private(set) var closings: [Closing] = []
 
   package init() {}
 
-  /// Takes an applied operation. All but closings change nothing.
+  /// Updates the calendar with an applied operation. Only a period closing changes it.
   package mutating func take(_ operation: ClientOperation, at sequence: EventSequence, time: Int64)
   {
     guard let closing = operation.content.closing else { return }
@@ -36,7 +36,8 @@ package struct BookCalendar: Hashable, Sendable {
     zone = closing.zone
   }
 
-  /// Takes any event. All but applied closings and changes of the zone change nothing.
+  /// Updates the calendar with an event. Only applied closings and changes of the time zone change
+  /// it.
   package mutating func take(_ event: AppliedEvent, in records: borrowing RawSpan) {
     if event.record.kind == .zone, let change = try? ZoneChange(event.record.body, in: records) {
       zone = change.zone
@@ -51,10 +52,11 @@ package struct BookCalendar: Hashable, Sendable {
     count == 0 ? .first : closings[count - 1].through + 1
   }
 
-  /// The day of an event in the books. `time`: its corrected time.
+  /// Returns the booking date of an event whose corrected time is `time`.
   ///
-  /// A value date decides. Otherwise the first later closing whose offsets put the event into one
-  /// of its days decides, for good. No later closing or zone moves an event into a closed day.
+  /// A value date takes precedence. Otherwise the date is fixed by the first later closing whose
+  /// UTC offsets put the event into one of its days. No later closing or time zone moves an event
+  /// into a closed day.
   package func day(of sequence: EventSequence, time: Int64, valueDate: Day?) -> Day {
     if let valueDate { return valueDate }
     for place in partition(closings.count, { closings[$0].sequence < sequence })..<closings.count {
@@ -64,7 +66,7 @@ package struct BookCalendar: Hashable, Sendable {
     return max(zone.day(at: time), firstOpen(after: closings.count))
   }
 
-  /// The closing that made a day final, if that was not after an event.
+  /// Returns the closing that made a day final, or nil if none had done so by the given event.
   package func closing(of day: Day, by sequence: EventSequence = EventSequence(.max)) -> Closing? {
     closings.dropFirst(partition(closings.count) { closings[$0].through < day }).first
       .flatMap { $0.sequence <= sequence ? $0 : nil }
@@ -107,7 +109,8 @@ extension BookCalendar.Closing: JSONObject {
   }
 }
 
-/// The times that belong to some days in any zone of the world, nanoseconds since 1970.
+/// Returns the range of times that fall on the given days in at least one time zone of the world,
+/// in nanoseconds since 1970.
 package func usualTimes(of days: Range<Day>) -> Range<Int64> {
   let hour = Day.nanoseconds / 24
   return days.lowerBound.start - 14 * hour..<days.upperBound.start + 12 * hour

@@ -7,7 +7,7 @@ package struct PlainJournal {
   /// The first lines of a file.
   package static let header = "decimal-mark .\n"
 
-  /// Tags that mean something to hledger, or here.
+  /// The tag names that hledger or this export reserves, and that metadata must not override.
   private static let ownTags = ["", "date", "date2", "step", "type"]
 
   private let zone: Zone
@@ -20,17 +20,19 @@ package struct PlainJournal {
   /// Whether money that an account has sent is positive, as accountants' debits are.
   package var isInverted = false
 
-  /// An empty journal. `offset`: the seconds that the zone of its dates is ahead of UTC at a time.
+  /// Creates an empty journal. `offset` returns the UTC offset of the journal's time zone at a
+  /// time, in seconds.
   package init(offset: @escaping (Int64) -> Int) { zone = Zone(offset: offset) }
 
-  /// Takes an entry that an earlier journal has.
+  /// Skips an entry that an earlier export has written, but remembers its time.
   package mutating func pass(_ entry: BookEntry) {
     let corrected = entry.time.corrected
     time = max(
       time, Int64(clamping: Int128(corrected) + Int128(zone.offset(corrected)) * 1_000_000_000))
   }
 
-  /// Takes the next entry. After the second of a step that moved money, returns its transaction.
+  /// Adds the next entry. Returns the hledger transaction once both entries of a posting that moved
+  /// money are known, and otherwise an empty string.
   package mutating func text(_ entry: BookEntry) -> String {
     pass(entry)
     guard entry.change != 0 else { return "" }
@@ -58,7 +60,7 @@ package struct PlainJournal {
       + (entry.isForced ? ", force:true" : "") + tags.joined() + "\n" + postings.joined()
   }
 
-  /// All but letters, digits, `_.-@` and `keeping` as `%` and the hexadecimal digits of each byte.
+  /// Percent-encodes all characters except letters, digits, `_.-@` and those in `keeping`.
   private static func escaped(_ text: String, keeping: String) -> String {
     var result = ""
     for scalar in text.unicodeScalars {

@@ -2,8 +2,8 @@ import LedgerRecords
 import PlainText
 
 extension TrialBalance {
-  /// The text. For people it has accountants' columns: debit is what an account sent, and credit
-  /// what it received. CSV and JSON have the fields of the API.
+  /// Renders the trial balance. Tables and HTML have accountants' columns: debit is what an account
+  /// sent, and credit what it received. CSV and JSON have the fields of the API.
   package func text(_ format: Format, guardsFormulas: Bool = true) -> [UInt8] {
     switch format {
     case .table: return Array(page.text.utf8)
@@ -13,7 +13,8 @@ extension TrialBalance {
     }
   }
 
-  /// Every row says what it is part of, because a line before the header would confuse readers.
+  /// Renders CSV. Every row repeats the ledger, period and filter, because a line before the header
+  /// would confuse CSV readers.
   private func csv(guardsFormulas: Bool) -> [UInt8] {
     let header: String =
       "name,currency,opening,received,sent,closing,closing_debit,closing_credit,"

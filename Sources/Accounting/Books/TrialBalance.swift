@@ -7,7 +7,7 @@ package struct PeriodSums: Hashable, Sendable {
   package var opening: Int128 = 0
   package var received: Int128 = 0
   package var sent: Int128 = 0
-  /// All that it received or sent up to the period's end.
+  /// The total that the account received and sent up to the end of the period.
   private var turnover: UInt128 = 0
 
   package init() {}
@@ -15,7 +15,7 @@ package struct PeriodSums: Hashable, Sendable {
   package var closing: Int128 { opening + received - sent }
   package var hasMoved: Bool { turnover != 0 }
 
-  /// Adds the money of a day. Negative amounts take it back.
+  /// Adds what the account received and sent on a day. Negative amounts undo an earlier addition.
   package mutating func add(
     received: Int128, sent: Int128, on day: Day, in period: ClosedRange<Day>
   ) {
@@ -33,36 +33,37 @@ package struct PeriodSums: Hashable, Sendable {
 
 /// The sums of accounts in a period, by date. The node, the audit and the command share it.
 package struct TrialBalance: Sendable {
-  /// The forms in which it is written.
+  /// The output formats of a trial balance.
   package enum Format: String, CaseIterable, Sendable {
     case table, csv, json, html
   }
 
-  /// An account, or all that begin with a name. A total has an empty name.
+  /// The sums of one account, or of all accounts with a prefix. A total has an empty name.
   package struct Row: Hashable, Sendable {
     package let key: AccountKey
     package var sums: PeriodSums = PeriodSums()
-    /// The sum of its accounts' negative closing balances, as a positive number. Nil if it was
-    /// read from a node before 1.4.0.
+    /// The sum of the row's accounts' negative closing balances, as a positive number. It is nil if
+    /// it was read from a node before 1.4.0.
     var closingDebit: Int128?
 
-    /// The sum of its accounts' positive closing balances.
+    /// The sum of the row's accounts' positive closing balances.
     var closingCredit: Int128? { closingDebit.map { $0 + sums.closing } }
   }
 
-  /// Both ends belong to it.
+  /// The days that the report covers, including both ends.
   package let period: ClosedRange<Day>
-  /// By name, then by currency.
+  /// The rows, sorted by name and then by currency.
   package var rows: [Row] = []
-  /// By currency.
+  /// One total for each currency.
   package var totals: [Row] = []
-  /// The last event that it includes.
+  /// The last event that the report includes.
   package var sequence: UInt64 = 0
-  /// The closing that has made it final.
+  /// The closing that has made the report final.
   package var closedBy: (id: String, sequence: UInt64)?
   /// The ledger's id, and the zone of the last day. A node before 1.4.0 gives neither.
   package var ledger: String?, zone: String?
-  /// It has the accounts with these prefixes, which follow from the filter and the permissions.
+  /// The report has the accounts with these prefixes, which follow from the filter and the
+  /// permissions.
   package var prefixes: [String] = [""]
   package var depth: Int?
   package var currency: String?
@@ -71,14 +72,15 @@ package struct TrialBalance: Sendable {
 
   package init(of period: ClosedRange<Day>) { self.period = period }
 
-  /// Sets its last event, its closing and its zone. A later zone does not change a final one.
+  /// Sets the report's last event, closing and time zone. A later change of zone does not affect a
+  /// closed period.
   package mutating func describe(at last: EventSequence, by calendar: BookCalendar) {
     let closing: BookCalendar.Closing? = calendar.closing(of: period.upperBound, by: last)
     (sequence, zone) = (last.rawValue, (closing?.zone ?? calendar.zone).name)
     closedBy = closing.map { ($0.id, $0.sequence.rawValue) }
   }
 
-  /// Its members in JSON.
+  /// The report as a JSON object.
   package var json: JSONMembers {
     let closing = closedBy.map {
       ["transaction_id": $0.id, "sequence": $0.sequence] as JSONMembers
@@ -108,7 +110,7 @@ extension TrialBalance.Row: JSONRepresentable {
     }
   }
 
-  /// Reads that object. `cell` returns a member's text.
+  /// Parses a row from its JSON. `cell` returns the text of a field.
   package init?(_ cell: (String) -> String?) {
     let decimals = cell("sent")?.drop { $0 != "." }.dropFirst().count ?? 0
     let units = ["opening", "received", "sent"].compactMap { AccountSums.units(cell($0)) }
@@ -123,7 +125,7 @@ extension TrialBalance.Row: JSONRepresentable {
 
 /// Adds up accounts, which it takes in the order of their names, into rows.
 package struct RowCollector {
-  /// Accounts are added up by so many parts of their names; nil for none.
+  /// The number of leading name parts by which accounts are grouped, or nil for no grouping.
   private let depth: Int?
   private var name: [UInt8] = []
   private var open: [Currency: (sums: PeriodSums, debit: Int128)] = [:]
@@ -149,7 +151,7 @@ package struct RowCollector {
     open[account.currency] = (row.sums, row.debit + max(-sums.closing, 0))
   }
 
-  /// Ends the present name.
+  /// Completes the rows of the current account name or prefix.
   package mutating func finish() {
     rows += open.sorted { $0.key < $1.key }.map {
       TrialBalance.Row(

@@ -7,7 +7,8 @@ package enum ZoneFile {
   /// Rules are followed up to this year. Later days keep the last offset.
   private static let lastYear = 2100
 
-  /// The zone with a name in a host's table; nil if it has none. `directory`: the value of `TZDIR`.
+  /// Loads a time zone by name from the host's tzdata, or returns nil if it is unknown. `directory`
+  /// is the value of `TZDIR`.
   package static func zone(named name: String, directory: String?, read: (String) -> [UInt8]?)
     -> BookZone?
   {
@@ -17,8 +18,8 @@ package enum ZoneFile {
     return read((directory ?? "/usr/share/zoneinfo") + "/" + name).flatMap { zone(named: name, $0) }
   }
 
-  /// The zone with its offsets from 1970 on; nil if the bytes are no such file, or one with leap
-  /// seconds.
+  /// Returns the zone with its offsets from 1970 on, or nil if the bytes are no such file, or one
+  /// with leap seconds.
   package static func zone(named name: String, _ file: [UInt8]) -> BookZone? {
     guard let (first, listed, rule) = try? table(file.span.bytes), let later = changes(by: rule)
     else { return nil }
@@ -33,7 +34,7 @@ package enum ZoneFile {
     return BookZone(name, offset: offset, changes: kept)
   }
 
-  /// The first offset, the changes, and the rule for the time after them (§3.1 to §3.3).
+  /// Returns the first offset, the changes, and the rule for the time after them (§3.1 to §3.3).
   private static func table(_ bytes: borrowing RawSpan) throws(DecodeError) -> (
     Int, [BookZone.Change], ArraySlice<UInt8>
   ) {
@@ -47,7 +48,7 @@ package enum ZoneFile {
       else { throw .invalidField("zone.header", offset: 0) }
       return counts
     }
-    // The first block has the same with times of 32 bits.
+    // The first block has the same data with 32-bit times.
     var counts = try header()
     _ = try reader.skip(counts[0] + counts[1] + 5 * counts[3] + 6 * counts[4] + counts[5])
     counts = try header()
@@ -67,7 +68,8 @@ package enum ZoneFile {
     return (offsets[0], changes, footer.dropFirst().dropLast())
   }
 
-  /// The changes by a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`; nil if it has another form.
+  /// Returns the changes by a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, or nil if it has another
+  /// form.
   private static func changes(by text: ArraySlice<UInt8>) -> [BookZone.Change]? {
     let parts = text.split(separator: UInt8(ascii: ","))
     guard parts.count == 3 else { return parts.count <= 1 ? [] : nil }
@@ -77,7 +79,7 @@ package enum ZoneFile {
       rule = isQuoted ? rule.drop { $0 != UInt8(ascii: ">") }.dropFirst() : rule.drop { $0 >= 65 }
       let text = rule.prefix { $0 < UInt8(ascii: "<") }
       rule = rule.dropFirst(text.count)
-      // POSIX counts to the west.
+      // POSIX offsets are positive west of Greenwich.
       return seconds(text).map { -$0 }
     }
     guard let standard = offset() else { return nil }
@@ -101,7 +103,7 @@ package enum ZoneFile {
     }
   }
 
-  /// The start of the day `Mm.w.d`, `Jn` (from 1, without February 29) or `n` (from 0).
+  /// Returns the start of the day `Mm.w.d`, `Jn` (from 1, without February 29) or `n` (from 0).
   private static func second(ofYear year: Int, date: ArraySlice<UInt8>) -> Int64? {
     if date.first == UInt8(ascii: "M") {
       let numbers: [Int] = date.dropFirst().split(separator: UInt8(ascii: ".")).compactMap(number)
@@ -129,7 +131,7 @@ package enum ZoneFile {
     return zip(numbers, [3600, 60, 1]).map(*).reduce(0, +) * (isNegative ? -1 : 1)
   }
 
-  /// The start of a month, or of its weekday (0: Sunday) in a week (5: the last).
+  /// Returns the start of a month, or of its weekday (0: Sunday) in a week (5: the last).
   private static func second(ofYear year: Int, month: Int, week: Int = 1, weekday: Int? = nil)
     -> Int64
   {

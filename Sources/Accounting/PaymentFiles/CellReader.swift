@@ -9,7 +9,7 @@ struct CellReader {
   /// The first date that shows whether the file writes the day or the month first.
   private var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
 
-  /// The last date with its time and without, and the days that they mean.
+  /// Caches the most recent date cell, with and without its time, and the day that each means.
   private var lastDate: (text: [UInt8], day: [UInt8]) = ([], [])
   private var lastWritten: (text: [UInt8], day: Day)?
 
@@ -25,8 +25,8 @@ struct CellReader {
     evidence = (mark, row.line, cell.bytes)
   }
 
-  /// The payment of a row; without an id if the row has none. Most cells stay as they are, so they
-  /// are changed in place.
+  /// Returns the payment of a row; without an id if the row has none. Most cells stay as they are,
+  /// so they are changed in place.
   mutating func payment(_ written: consuming FileRow) throws(FileFault) -> ReadPayment {
     var row = consume written
     let (line, isExported) = (row.line, row.isExported)
@@ -37,7 +37,7 @@ struct CellReader {
       try text(&row.receiver, isExported, &kept)
       try text(&row.reference, isExported, &kept)
       try id(&row.id)
-      // The ledger of an export has the names as they are.
+      // An export has the account names exactly as the ledger does.
       if !isExported {
         try name(&row.sender)
         try name(&row.receiver)
@@ -68,7 +68,7 @@ struct CellReader {
     return ReadPayment(row: row, currencies: options.currencies)
   }
 
-  /// The day of a row, as 2026-01-02.
+  /// Returns the day of a row, as 2026-01-02.
   private mutating func day(_ text: [UInt8], of row: inout FileRow) throws(FileFault) -> [UInt8] {
     // Most files are sorted by date.
     if text == lastDate.text { return lastDate.day }
@@ -105,7 +105,7 @@ struct CellReader {
         + " line \(first.line). Write all dates like 2026-11-30.")
   }
 
-  /// Whether a cell of CSV begins as a formula with a guard does.
+  /// Returns whether a CSV cell starts with the apostrophe that exports put before a formula.
   private static func looksGuarded(_ cell: Cell) -> Bool {
     cell.bytes.first == UInt8(ascii: "'") && cell.kind != .string && Escaping.isFormula(cell.bytes)
   }
@@ -116,7 +116,8 @@ struct CellReader {
     guard let first = given?.bytes.first else { return given = nil }
     guard first == UInt8(ascii: "'"), let cell = given, Self.looksGuarded(cell) else { return }
     guard options.isTextGuarded ?? isExported else { return kept = kept ?? cell.bytes }
-    // An export quotes every guard. This one is older, or a spreadsheet has saved it.
+    // An export quotes every such apostrophe, so this file is an older export or was saved by a
+    // spreadsheet.
     guard options.isTextGuarded != nil || cell.kind == .quoted else {
       throw FileFault(
         "\(cell.bytes.shown) is ambiguous: its first apostrophe may be a part of the text"
@@ -126,7 +127,7 @@ struct CellReader {
   }
 
   private func name(_ given: inout Cell?) throws(FileFault) {
-    // Neither a number nor an IBAN.
+    // The name is neither a number nor an IBAN.
     if given.map({ $0.bytes.count < 15 && ($0.bytes[0] | 0x20) &- 0x61 < 26 }) ?? true { return }
     guard let cell = given, cell.isText else { return }
     let name = cell.trimmed

@@ -12,7 +12,7 @@ package struct PaymentFile {
   ]
   /// The names of these columns.
   package static let columns = fields.map(\.rawValue)
-  /// The field of the date in the books.
+  /// The name of the field with the value date.
   package static let dateField = "value_date"
   /// The column that marks a file which `syncpay reconcile` has proposed. Its dates are read.
   package static let proposalColumn = "bank_entry"
@@ -20,22 +20,19 @@ package struct PaymentFile {
   package static let addedColumns = ["timestamp", "sequence", "processed_by"]
 
   private let input: FileInput
-  /// Nil if the file has no rows.
+  /// The source of the file's rows, or nil if it has none.
   private var rows: (any RowSource)?
   private var cells: CellReader
   private var surveyor: Surveyor
-  /// Those of a whole file, once it has been read.
+  /// The remarks about the whole file, once it has been read.
   private var remarks: Remarks?
-  /// The number in the last id that the prefix gave, without the offset.
+  /// The number in the last id that was generated from the prefix, without the offset.
   private var lastIDNumber = 0
 
   /// Reads a whole file, or the header of a pipe.
   ///
-  /// - Parameters:
-  ///   - input: its bytes.
-  ///   - options: what the file cannot say.
-  ///   - heldCountMax: number of ids, and of names, that are held in memory.
-  ///   - scratch: creates a temporary file for the others; nil if there is none.
+  /// At most `heldCountMax` ids and as many names are kept in memory. `scratch` creates a temporary
+  /// file for the others, unless it is nil.
   package init(
     _ input: FileInput, _ options: ReadingOptions, heldCountMax: Int = 98_304,
     scratch: @escaping () -> (any LogFile)? = { nil }
@@ -74,7 +71,7 @@ package struct PaymentFile {
     lastIDNumber = 0
   }
 
-  /// What has been read: all of a file, and of a pipe the parts so far.
+  /// A summary of what has been read: the whole file, or the parts of a pipe so far.
   package var survey: FileSurvey {
     var survey = surveyor.survey
     let remarks = remarks ?? rows?.remarks ?? Remarks()
@@ -86,13 +83,13 @@ package struct PaymentFile {
   /// Whether the file is a pain.001.
   package var isCreditTransfer: Bool { rows is CreditTransferRows }
 
-  /// Whether its value dates are read.
+  /// Whether the file's value dates are read.
   package var hasDates: Bool { cells.options.dateColumn != nil || cells.options.isHistory }
 
   /// Whether the file has JSON, not CSV.
   package var isJSON: Bool { rows?.isJSON ?? false }
 
-  /// How the file is read, for people.
+  /// A description of the file's format, to show to the user.
   package var dialect: String {
     guard let rows else { return "an empty file" }
     let reason = cells.evidence.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
@@ -100,14 +97,15 @@ package struct PaymentFile {
       + (cells.mark.map { ", decimal \($0)\(reason)" } ?? "")
   }
 
-  /// Number of bytes that have been read since the beginning.
+  /// The number of bytes that have been read since the beginning.
   package var byteCount: Int { rows?.text.byteCount ?? 0 }
 
-  /// The next payments, up to a number and to about a length of their requests; none at the end.
+  /// Returns the next payments, limited by their number and roughly by the size of their requests.
+  /// The result is empty at the end.
   package mutating func next(
     countMax: Int, byteCountMax: Int = .max
   ) throws(FileFault) -> [ReadPayment] {
-    // The decimal mark of a pipe's part is known only at the end of that.
+    // For a pipe, the decimal mark is only known after the whole part has been read.
     var (part, payments) = ([FileRow](), [ReadPayment]())
     var (byteCount, isAtEnd) = (0, false)
     while part.count + payments.count < countMax, byteCount < byteCountMax {
@@ -136,8 +134,8 @@ package struct PaymentFile {
       if cells.options.isHistory { lastIDNumber += 1 }
       return payment
     }
-    // The number of its line, unless that has several payments. No copy keeps the ids of a history,
-    // so they go by its rows, which a title or an empty line does not move.
+    // A generated id has the line number, unless the line has several payments. An import writes no
+    // copy with ids, so it uses the row number, which a title or an empty line does not change.
     guard !cells.options.isHistory || surveyor.survey.greatestIDNumber == 0 else {
       throw FileFault(
         "the file has ids like \(prefix)-2 of its own, which --ids \(prefix) would give too. Give"

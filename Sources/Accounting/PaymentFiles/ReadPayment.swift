@@ -4,33 +4,33 @@ import PlainText
 /// A payment of a file, in the form that nodes take. They may still refuse it.
 package struct ReadPayment: Sendable {
   var row: FileRow
-  /// The number in the id that a prefix gives it; nil if it has an id of its own.
+  /// The number in the payment's generated id, or nil if the file gave it an id.
   package var idNumber: Int?
-  /// Those of ``ReadingOptions``.
+  /// The ledger's currencies, from ``ReadingOptions``.
   var currencies = CurrencyList()
 
-  /// Whether its ``operation(hasMetadata:)`` ignores the limits of its accounts.
+  /// Whether the payment's ``operation(hasMetadata:)`` ignores the limits of its accounts.
   package var isForced: Bool = false
 
-  /// The line on which it begins, from 1.
+  /// The line on which the payment begins, from 1.
   package var line: Int { row.line }
 
-  /// The text of a field; empty if it is absent.
+  /// Returns the text of a field, or empty if it is absent.
   package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
 
-  /// Its id; empty if it has none.
+  /// The payment's id, or empty if it has none.
   package var id: [UInt8] { row.id?.bytes ?? [] }
 
-  /// Whether it is a row of an export.
+  /// Whether the payment is a row of an export.
   package var isExported: Bool { row.isExported }
 
-  /// In an export, the event of a row whose id has a `~`.
+  /// For a row of an export whose generated id contains `~`, the sequence of its event.
   package var sequence: UInt64? { row.sequence }
 
-  /// What a pain.001 says of it besides its fields.
+  /// What a pain.001 says of the payment besides its fields.
   package var transfer: CreditTransfer? { row.transfer }
 
-  /// The same payment with another id.
+  /// Returns the same payment with another id.
   package func with(id: [UInt8]) -> ReadPayment {
     var other = self
     other.row.id = Cell(bytes: id)
@@ -49,7 +49,8 @@ package struct ReadPayment: Sendable {
   /// The request, a JSON object in one line.
   package var body: [UInt8] { request { _ in } }
 
-  /// The same for `POST /v1/operations`. `hasMetadata`: with its own, or that of its ``transfer``.
+  /// Returns the payment as an operation for `POST /v1/operations`. With `hasMetadata`, it includes
+  /// the payment's metadata or that of its ``transfer``.
   package func operation(hasMetadata: Bool) -> [UInt8] {
     request { json in
       json.member("type", "payment")
@@ -69,10 +70,10 @@ package struct ReadPayment: Sendable {
     }
   }
 
-  /// As 2026-01-02; empty if it has none.
+  /// The value date, like 2026-01-02, or empty if the payment has none.
   package var valueDate: String { row.date?.bytes.text ?? "" }
 
-  /// Its value date; nil if it has none.
+  /// The payment's value date, or nil if it has none.
   package var day: Day? { row.date.flatMap { Day(text: $0.bytes) } }
 
   private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
@@ -97,7 +98,7 @@ package struct ReadPayment: Sendable {
     return json.bytes
   }
 
-  /// The ``body`` with the other members that its object had.
+  /// The request ``body``, with the additional fields that the payment's JSON object had.
   package var json: String {
     var bytes = body
     bytes.insert(contentsOf: row.others.flatMap { [UInt8(ascii: ",")] + $0 }, at: bytes.count - 1)
@@ -111,7 +112,8 @@ package struct ReadPayment: Sendable {
       .joined(separator: ",") + (row.date.map { "," + $0.bytes.text } ?? "")
   }
 
-  /// The payment as a node would record it. Throws if every node refuses it, whatever its settings.
+  /// Returns the payment as a node would record it. Throws if every node refuses it, whatever its
+  /// settings.
   package func draft() throws(PaymentProblem) -> PaymentDraft {
     if row.id?.isText == false { throw .notText(.transactionID) }
     if row.sender?.isText == false { throw .notText(.sender) }

@@ -3,7 +3,7 @@ package import LedgerRecords
 /// A row of the file that says what the balances of an imported history must be.
 package struct StatedBalance: Sendable {
   package static let columns: [String] = ["date", "account", "currency", "balance"]
-  /// Most rows of a file.
+  /// The maximum number of rows of a file.
   package static let countMax: Int = 2_000_000
 
   package let line: Int
@@ -13,7 +13,7 @@ package struct StatedBalance: Sendable {
   /// A JSON number, which may have more decimals than the currency.
   package let balance: String
 
-  /// Whether it has the same value as an amount in minor units.
+  /// Returns whether the balance has the same value as an amount in minor units.
   package func equals(_ minorUnits: Int128) -> Bool {
     let text: String = Amount.text(minorUnits: minorUnits, currency: account.currency)
     if balance == text { return true }
@@ -22,7 +22,8 @@ package struct StatedBalance: Sendable {
       && Amount.areEqual(String(balance.trimmingPrefix("-")), String(text.trimmingPrefix("-")))
   }
 
-  /// The rows of a CSV file. Of the options it uses the encoding, the mark and the currencies.
+  /// Reads all balances from a CSV file. Only the options' encoding, decimal mark and currencies
+  /// apply.
   package static func all(in input: FileInput, _ options: ReadingOptions) throws(FileFault)
     -> [StatedBalance]
   {

@@ -2,17 +2,17 @@ package import LedgerRecords
 
 /// An entry of the ledger's account that moved money.
 package struct Movement: Sendable {
-  /// Its number in the account.
+  /// The entry's number in the account.
   package var number: UInt64
-  /// Its operation's.
+  /// The id of the entry's operation.
   package var id: String
-  /// Its day in the books.
+  /// The entry's day in the books.
   package var date: Day
   /// The change of the balance, in minor units.
   package var amount: Int128
   /// The other account's name.
   package var other = ""
-  /// These are empty if there are none.
+  /// The entry's reference and bank ids, each empty if it is absent.
   package var reference = ""
   package var endToEndID = ""
   package var batchID = ""
@@ -24,11 +24,11 @@ package struct Movement: Sendable {
 
 /// The ledger's side of a reconciliation: the account that mirrors the one at the bank.
 package struct Mirror: Sendable {
-  /// How the account follows the bank's.
+  /// How the sign of the ledger's account relates to the bank's.
   package enum Sign: String, CaseIterable, Sendable {
     /// Money at the bank is a negative balance: the account has sent it into the ledger.
     case mirror
-    /// It is a positive one.
+    /// Money at the bank is a positive balance.
     case same
 
     package var factor: Int128 { self == .mirror ? -1 : 1 }
@@ -37,9 +37,9 @@ package struct Mirror: Sendable {
 
   package let name: String
   package let sign: Sign
-  /// Its balance before the period, in minor units.
+  /// The account's balance before the period, in minor units.
   package var opening: Int128 = 0
-  /// All of the period, and those around it that may have been in transit.
+  /// All entries of the period, and the nearby ones that may have been in transit.
   package var movements: [Movement] = []
   package var closedThrough: Day?
 

@@ -13,16 +13,17 @@ package struct Reconciliation {
   /// Entries that belong together, or one that is alone.
   struct Item {
     var status = Status.matched
-    /// Places among the bank's entries, and among the ledger's.
+    /// The indexes of the item's bank entries and of its ledger entries.
     var bank: [Int] = []
     var ledger: [Int] = []
     var why = ""
-    /// What a person has said of it. An open item with a note is explained.
+    /// What a person has said of the item. An open item with a note is explained.
     var note = ""
-    /// What it adds to the bank's balance on the way to the ledger's.
+    /// The amount by which the item makes the ledger's balance differ from the bank's.
     var difference: Int128 = 0
 
-    /// Of a batch whose other parts were booked from proposals.
+    /// The parts of a batch that the ledger still lacks, if its other parts were booked from
+    /// proposals.
     var lackingParts: [(amount: Int128, details: BankDetails)] = []
 
     var isExplained: Bool { status == .matched || !note.isEmpty }
@@ -32,11 +33,11 @@ package struct Reconciliation {
 
   /// The parts of the difference between the two closing balances that are no open items.
   struct Remainder {
-    /// The ledger dates these matched entries after the period.
+    /// The sum of the matched entries that the ledger dates after the period.
     var bookedLater: Int128 = 0
-    /// The opening balances differ by this, beyond the entries that were found.
+    /// The difference of the opening balances that the entries found do not explain.
     var earlier: Int128 = 0
-    /// The statements' entries miss their closing balance by this.
+    /// The amount by which the statements' entries miss their closing balance.
     var inStatements: Int128 = 0
   }
 
@@ -46,7 +47,7 @@ package struct Reconciliation {
   let ledger: [Movement]
   let window, transit: Int
   /// The first day whose entries the bank's opening balance cannot include. Many banks date that
-  /// balance on the last day of the statement before, so a first day without entries is left out.
+  /// balance on the last day of the statement before, so a first day without entries is omitted.
   let firstDay: Day
   /// What is known of the entries before ``firstDay`` that no item lists.
   private(set) var earlierEntries: EarlierEntries = .unknown
@@ -56,13 +57,13 @@ package struct Reconciliation {
   /// The ledger's entries without a match or a note, and what ``Matcher/carried`` is without them.
   private(set) var unmatched:
     (entries: [Int], proposed: [ProposedEntries.Payment], carried: Int128?) = ([], [], nil)
-  /// Nil unless payments were proposed.
+  /// The entries that were withheld from the proposal, or nil if none was requested.
   package var withheld: [Proposal.Withheld]?
   /// Whether the other sign would match far better.
   package private(set) var isSignDoubtful = false
 
-  /// `window`: most days between entries that no id links. `transit`: the same for entries that may
-  /// be the same money.
+  /// Reconciles the two sides. `window` is the maximum number of days between entries that match
+  /// without an id, and `transit` the maximum between entries that may be the same money.
   package init(
     _ bank: BankAccount, _ mirror: Mirror, window: Int, transit: Int = 45,
     decided: [DecidedMatch] = []
@@ -138,7 +139,7 @@ package struct Reconciliation {
       && remainder.inStatements == 0
   }
 
-  /// The day of an item's oldest entry.
+  /// Returns the day of an item's oldest entry.
   func date(of item: Item) -> Day {
     let own = item.ledger.lazy.map { ledger[$0].date }.filter {
       item.status != .uncertain || bank.days.contains($0)
@@ -219,7 +220,8 @@ package struct Reconciliation {
     }
     earlierEntries = .booked
     guard rest != 0, booked.isEmpty else { return }
-    // The entries of a skipped first day have items, and may be booked like any earlier one.
+    // Ledger entries of a skipped first day already have items, but the bank may have booked them
+    // earlier.
     let skipped: [Int] = first.filter { date(of: items[$0]) < firstDay }
     let sum: Int128 = skipped.reduce(rest) { $0 + items[$1].difference }
     let own: [Int] = matcher.openEntries.filter { ledger[$0].date < firstDay }
@@ -250,7 +252,7 @@ package struct Reconciliation {
     }
   }
 
-  /// The entries of the first days that add up to a sum, or the only one that has it.
+  /// Returns the entries of the first days that add up to a sum, or the only one that has it.
   private func entries(among sorted: [Int], of sum: Int128) -> [Int] {
     guard sum != 0 else { return [] }
     var rest = sum

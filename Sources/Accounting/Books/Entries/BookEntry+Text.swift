@@ -39,12 +39,12 @@ extension JSONWriter {
 }
 
 extension EntryLayout {
-  /// The first line of CSV, with its end.
+  /// The CSV header, including its line ending.
   package var csvHeader: [UInt8] {
     Array((fields.map(\.name).joined(separator: ",") + "\r\n").utf8)
   }
 
-  /// An entry as a line of CSV, with its end.
+  /// Returns an entry as a CSV line, including its line ending.
   package func csvLine(_ entry: BookEntry, guardsFormulas: Bool) -> [UInt8] {
     var bytes: [UInt8] = []
     for (place, column) in columns.enumerated() {
@@ -57,10 +57,11 @@ extension EntryLayout {
 }
 
 extension BookEntry: JSONRepresentable {
-  /// Writes it as a statement has it.
+  /// Writes the entry in the JSON format of a statement.
   package func write(to json: inout JSONWriter) { json.write(self, as: .statementJSON) }
 
-  /// Reads an entry of a statement. `cell` returns the text of a member. Nil if it is no entry.
+  /// Parses an entry from a statement's JSON, or returns nil if it is invalid. `cell` returns the
+  /// text of a field.
   package init?(of account: AccountKey, _ cell: (String) -> String?) {
     self.init(of: account)
     for column in EntryLayout.statementJSON.columns {
@@ -70,7 +71,7 @@ extension BookEntry: JSONRepresentable {
     }
   }
 
-  /// A field as the cell of a table; empty if it is absent.
+  /// Returns a field as the cell of a table, or empty if it is absent.
   package func text(_ field: EntryField) -> String {
     switch self[field] {
     case .absent: ""
@@ -87,17 +88,17 @@ extension BookEntry: JSONRepresentable {
   var id: String { text(.transactionID) }
   var other: String { text(.otherAccount) }
 
-  /// Its reference for people: its own, or else its original's.
+  /// The reference to display: the entry's own, or else that of the referenced hold or payment.
   var shownReference: String { text(reference == nil ? .originalReference : .reference) }
 
-  /// ``shownReference`` with what else a reader should notice.
+  /// Returns ``shownReference`` together with other remarks for the reader of a statement.
   func remarks(hasDate: Bool) -> String {
     let dated: String? = hasDate ? valueDate.map { "(dated \($0))" } : nil
     return [shownReference, dated ?? "", isForced ? "(forced)" : ""].filter { !$0.isEmpty }
       .joined(separator: " ")
   }
 
-  /// The value of the metadata that has the name of a field.
+  /// Returns the metadata value whose key is the name of `field`.
   func metadata(_ field: EntryField) -> String? { metadata.first { $0.key == field.name }?.value }
 
   var metadataJSON: [UInt8] {
@@ -111,10 +112,10 @@ extension BookEntry: JSONRepresentable {
 }
 
 extension AccountSums {
-  /// The minor units of an amount that has its currency's decimals.
+  /// Converts an amount that is written with its currency's decimals to minor units.
   static func units(_ text: String?) -> Int128? { text.flatMap { Int128($0.filter { $0 != "." }) } }
 
-  /// The sums at the opening or the closing of a statement.
+  /// Returns the sums at the opening or the closing of a statement.
   func json(_ account: AccountKey) -> JSONMembers {
     [
       "balance": account.money(balance), "held_in": account.money(heldIn),

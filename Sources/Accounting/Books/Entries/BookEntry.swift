@@ -12,52 +12,54 @@ package struct BookEntry: Sendable {
   package var otherAccount: [UInt8] = []
   /// An account numbers its entries from 1.
   package var number: UInt64 = 0
-  /// Its event, or zero in a dry run.
+  /// The entry's event, or zero in a dry run.
   package var sequence: EventSequence = .zero
-  /// The id of its operation. An expiry has that of its hold, or none.
+  /// The id of the entry's operation. An expiry has that of its hold, or none.
   package var transactionID: [UInt8]?
-  /// The name of its ``StepType``. A newer node may send other names.
+  /// The name of the entry's ``StepType``. A newer node may send other names.
   package var type: String = ""
-  /// Whether it is of a payment, a capture or a refund.
+  /// Whether the entry moves money, as those of payments, captures and refunds do.
   package var isMovement: Bool = false
-  /// The position of its leg, or nil outside a group.
+  /// The position of the entry's leg, or nil outside a group.
   package var member: Int?
   package var side: EntrySide = .credit
   /// The signed change of the balance.
   package var change: Int128 = 0
   /// What a posting that moves no money has reserved or released.
   package var heldAmount: Int128?
-  /// The account's sums after it.
+  /// The account's sums after the entry.
   package var sums: AccountSums = AccountSums()
   package var reference: [UInt8]?
-  /// The reference of the hold or the payment that it refers to, if that was looked up.
+  /// The reference of the hold or the payment that the entry refers to, if that was looked up.
   package var originalReference: [UInt8]?
   package var isForced: Bool = false
   /// The date that the client gave.
   package var valueDate: Day?
-  /// Its day in the books, after ``takeDate(from:)``.
+  /// The entry's day in the books, after ``takeDate(from:)``.
   package var date: Day?
-  /// Its corrected time, and the interval that timestamps prove, in nanoseconds since 1970.
+  /// The entry's corrected time, and the interval that timestamps prove, in nanoseconds since 1970.
   package var time: (corrected: Int64, earliest: Int64?, latest: Int64?) = (0, nil, nil)
-  /// The sources of its ``time``, if it was read from the log.
+  /// The sources of the entry's ``time``, if it was read from the log.
   package private(set) var timing: (stamp: Stamp, moment: PaymentMoment)?
 
-  // The following are its details, which the response to a write does not need.
+  // The response to a write does not need the following details.
 
-  /// The metadata of its leg, and that of its group under other keys, ascending by key.
+  /// The metadata of the entry's leg, and that of its group under other keys, ascending by key.
   package var metadata: [(key: String, value: String)] = []
-  /// The hold that it makes or changes, and the signed change of what that reserves.
+  /// The hold that the entry makes or changes, and the signed change of what that reserves.
   var held: (name: StepName?, id: StepID?, change: Int128)?
-  /// The hold or the payment that it refers to. The record of an expiry has only its hold's event.
+  /// The hold or the payment that the entry refers to. The record of an expiry has only its hold's
+  /// event.
   package private(set) var original: (id: TransactionID?, sequence: EventSequence?, member: Int?)?
-  /// Its operation, while the references of originals are looked up among those of its page.
+  /// The entry's operation. It is kept only while a page looks up referenced holds and payments
+  /// among its own operations.
   package var operation: ClientOperation?
 
-  /// An empty entry.
   package init(of account: AccountKey) { self.account = account }
 
-  /// An entry without its details. `id` is the text of the operation's id, and `stamp` is nil in a
-  /// dry run. For an expiry, `operation` is nil or has made the hold.
+  /// Creates an entry without details such as metadata. `id` is the text of the operation's id, and
+  /// `stamp` is nil in a dry run. For an expiry, `operation` is nil or the operation that made the
+  /// hold.
   package init(_ named: NamedEntry, of operation: ClientOperation?, id: [UInt8]?, stamp: Stamp?) {
     let entry: Entry = named.entry
     (account, otherAccount, transactionID) = (named.account, named.otherAccount.name, id)
@@ -72,7 +74,7 @@ package struct BookEntry: Sendable {
     }
   }
 
-  /// The same for an entry in the log, with the interval of its true time.
+  /// Creates an entry from the log without its details, but with the interval of its true time.
   package init(
     _ named: NamedEntry, of operation: ClientOperation?, id: [UInt8]?, stamp: Stamp,
     _ moment: PaymentMoment
@@ -81,7 +83,7 @@ package struct BookEntry: Sendable {
     (time.earliest, time.latest, timing) = (moment.earliest, moment.latest, (stamp, moment))
   }
 
-  /// An entry in the log with its details. `expired` is the hold that an expiry has ended.
+  /// Creates an entry in the log with its details. `expired` is the hold that an expiry has ended.
   package init(
     _ named: NamedEntry, of operation: ClientOperation?, expired: StepID?, stamp: Stamp,
     _ moment: PaymentMoment
@@ -118,19 +120,19 @@ package struct BookEntry: Sendable {
     return entry
   }
 
-  /// The name of its ``original``, if that is known.
+  /// The name of the entry's ``original``, if that is known.
   package var originalName: StepName? {
     original?.id.map { StepName($0, member: original?.member) }
   }
 
-  /// Sets ``originalReference``. `name` is that of its ``original``.
+  /// Sets ``originalReference`` from the referenced hold or payment, which `name` identifies.
   package mutating func takeReference(of name: StepName, from originals: Originals) {
     let accounts = [account, AccountKey(name: otherAccount, currency: account.currency)]
     originalReference = originals.reference(
       of: name, returnedBetween: side == .credit ? accounts : accounts.reversed())
   }
 
-  /// Sets its ``date``.
+  /// Sets the entry's ``date``.
   package mutating func takeDate(from calendar: BookCalendar) {
     date = calendar.day(of: sequence, time: time.corrected, valueDate: valueDate)
   }

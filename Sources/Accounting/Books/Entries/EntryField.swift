@@ -13,12 +13,11 @@ package enum EntryField: CaseIterable, Sendable {
   case reference, originalReference, metadata, endToEndID, paymentInformationID
   case time, earliest, latest, valueDate, date, force
 
-  /// What a field holds. Each output has its own column type for each of these.
+  /// The type of a field's value. Each output format maps it to a column type.
   package enum ValueType: Sendable {
     case text, integer, amount, time, day
-    /// True or absent.
+    /// A Boolean that is either true or absent.
     case flag
-    /// A JSON object.
     case object
   }
 
@@ -27,9 +26,10 @@ package enum EntryField: CaseIterable, Sendable {
     /// The name of its JSON member and of its column.
     package let key: StaticString
     package let type: ValueType
-    /// Whether every entry has it.
+    /// Whether every entry has the field.
     package let isAlways: Bool
-    /// Its description in the OpenAPI document and in the clients; empty if the name says enough.
+    /// The field's description in the OpenAPI document and in the clients, or empty if the name
+    /// says enough.
     package let text: String
 
     fileprivate init(
@@ -87,7 +87,7 @@ package enum EntryField: CaseIterable, Sendable {
 package enum EntryValue: Sendable {
   case absent
   case text([UInt8])
-  /// A text that is at hand as a string.
+  /// A text that is already available as a `String`.
   case word(String)
   case integer(UInt64)
   /// Minor units of the entry's currency.

@@ -1,13 +1,13 @@
 /// The fields of an entry that one output has, in its order.
 ///
-/// A layout lists the fields that were released, and those that it leaves out on purpose. All
-/// others follow at its end, so a new field cannot be forgotten, and no released column moves.
+/// A layout lists the fields that were released, and those that it omits on purpose. All others
+/// follow at its end, so a new field cannot be forgotten, and no released column moves.
 package struct EntryLayout: Sendable {
-  /// A field with what this output does if an entry lacks it.
+  /// A field, and how this output represents a missing value.
   package struct Column: Sendable {
     package let field: EntryField
     let key: StaticString
-    /// Whether JSON has null for it. Otherwise it is omitted.
+    /// Whether JSON has null for the field. Otherwise it is omitted.
     package let isNullable: Bool
     /// Whether every entry of this output has a value.
     package let isAlways: Bool
@@ -19,7 +19,7 @@ package struct EntryLayout: Sendable {
 
   package var fields: [EntryField] { columns.map(\.field) }
 
-  /// `always`: the fields that some entries lack, but none of this output.
+  /// Creates a layout. `always` lists the optional fields that every entry of this output has.
   private init(
     _ released: [EntryField], without omitted: [EntryField], nulls: [EntryField] = [],
     always: [EntryField] = [.sequence, .time], timeDecimals: Int = 9
@@ -45,9 +45,10 @@ extension EntryLayout {
     .account, .currency, .number, .sequence, .transactionID, .type, .otherAccount, .amount,
     .balance, .heldIn, .heldOut, .reference, .time, .earliest, .latest,
   ]
-  /// The sums that follow from the entries of the books.
+  /// The sums that a reader can compute from the entries themselves.
   private static let derivedSums: [EntryField] = [.available, .received, .sent, .heldAmount]
-  /// A reader of entries may have no permission to read operations, and so their metadata.
+  /// The fields that the API omits, because a client that may read entries need not be allowed to
+  /// read their operations' metadata.
   private static let notInAPI: [EntryField] =
     [.metadata, .earliest, .latest, .date] + EntryField.ofBanks
   private static let notInStatements: [EntryField] =
@@ -63,7 +64,8 @@ extension EntryLayout {
   package static let listed: EntryLayout = EntryLayout(
     ofAPI + [.valueDate, .force, .originalReference, .heldAmount, .time], without: notInAPI,
     always: [], timeDecimals: 6)
-  /// An entry that moved money, with what a bank's statement may repeat of it.
+  /// The layout of an entry that moved money, with the fields that may also appear on a bank's
+  /// statement.
   package static let movement: EntryLayout = EntryLayout(
     [.number, .transactionID, .date, .amount, .otherAccount, .reference] + EntryField.ofBanks,
     without: derivedSums + [
@@ -87,7 +89,8 @@ extension EntryLayout {
   package static let exportTable: EntryLayout = EntryLayout(
     ofBooks + [.metadata, .valueDate, .date, .force], without: notInExports)
 
-  /// An export as CSV otherwise never gets a column, because users append one export to another.
+  /// The layout of the default CSV export. It never gets new columns, because users append one
+  /// export to another.
   package static func exportCSV(hasForce: Bool) -> EntryLayout {
     EntryLayout(
       ofBooks + [.metadata, .valueDate, .date] + (hasForce ? [.force] : []),
@@ -103,7 +106,7 @@ extension EntryLayout {
       .account, .currency, .number, .sequence, .member, .transactionID, .type, .otherAccount,
       .amount, .balance, .heldIn, .heldOut, .reference, .time, .earliest, .latest, .valueDate,
     ], without: derivedSums + [.originalReference, .metadata, .date] + EntryField.ofBanks)
-  /// What `syncpay-audit ledger --account` adds to the fields that it names in its own way.
+  /// The fields that `syncpay-audit ledger --account` prints in addition to its own.
   package static let ledgerLine: EntryLayout = EntryLayout(
     [.valueDate], without: ofBooks + notInExports + [.metadata, .date])
 }

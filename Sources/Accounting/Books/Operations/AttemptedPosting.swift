@@ -4,7 +4,7 @@ package import LedgerRecords
 /// A posting that a rejected capture, void, adjustment or refund would have made. The record of
 /// such a request names no account, so the accounts come from the referenced hold or payment.
 package struct AttemptedPosting: Hashable, Sendable {
-  /// The position of its leg, or nil outside a group.
+  /// The position of the posting's leg, or nil outside a group.
   package let member: Int?
   package let sender: AccountKey
   package let receiver: AccountKey
@@ -64,7 +64,8 @@ extension DecidedOperation {
     guard let rejection, let party = rejection.party, let last = legs.last,
       last.position == rejection.member ?? 0
     else { return }
-    // The refund of a whole group has several suspects if it was rejected below feature level 7.
+    // If the refund of a whole group was rejected below feature level 7, several accounts may have
+    // caused that.
     let suspects: Set<AccountKey?> = Set(
       originals.parties(
         of: last.content, within: operation, originalMember: rejection.originalMember

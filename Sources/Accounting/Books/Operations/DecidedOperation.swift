@@ -6,20 +6,20 @@ import Ledger
 /// An operation with its position in the log, its outcome and its entries, or the expiry of a hold.
 /// Responses, the feed, searches and statements all use this type.
 package struct DecidedOperation: Sendable {
-  /// What the ledger made of an operation.
+  /// The ledger's decision about an operation.
   package enum Outcome: Hashable, Sendable {
     /// Only the record has been read so far.
     case unread
     case applied
     case rejected(Rejection)
 
-    /// The outcome of an operation that is applied unless it has a rejection.
+    /// Creates the outcome of an operation that is applied unless it has a rejection.
     package init(_ rejection: Rejection?) { self = rejection.map(Self.rejected) ?? .applied }
   }
 
   /// Where and when an event was logged.
   package struct Place: Sendable {
-    /// Its batch.
+    /// The index of the event's batch.
     package let index: LogIndex
     package let stamp: Stamp
 
@@ -28,12 +28,13 @@ package struct DecidedOperation: Sendable {
 
   /// What the client asked for. For an expiry, it is the operation that made the hold.
   package let operation: ClientOperation
-  /// Its event, or zero in a dry run.
+  /// The operation's event, or zero in a dry run.
   package var sequence: EventSequence
-  /// Nil in a dry run, and if the client wants no entries.
+  /// Where and when the operation was logged. It is nil in a dry run, and if the client requested
+  /// no entries.
   package var place: Place?
   package var outcome: Outcome
-  /// The hold that it ended, if it is an expiry.
+  /// The hold that the operation ended, if it is an expiry.
   package var expired: StepID?
   /// The sender's and then the receiver's entry of each posting. A reader that needs no balances
   /// keeps only the receivers' entries, whose sums then mean nothing.
@@ -61,7 +62,7 @@ package struct DecidedOperation: Sendable {
     (self.outcome, self.expired, self.entries) = (outcome, expired, entries)
   }
 
-  /// Nil unless the ledger has rejected it.
+  /// `rejection` is nil unless the ledger has rejected the operation.
   package var rejection: Rejection? {
     if case .rejected(let rejection) = outcome { rejection } else { nil }
   }
@@ -69,16 +70,16 @@ package struct DecidedOperation: Sendable {
   /// The field `type` of responses.
   package var typeName: String { expired == nil ? operation.typeName : StepType.expiry.name }
 
-  /// The timestamp of its event. Precondition: it has a ``place``.
+  /// The timestamp of the operation's event. Precondition: it has a ``place``.
   package var stamp: Stamp {
     guard let place else { preconditionFailure("only a logged operation has a timestamp") }
     return place.stamp
   }
 
-  /// The corrected time of its ``stamp``, in nanoseconds since 1970.
+  /// The corrected time of the operation's ``stamp``, in nanoseconds since 1970.
   package var time: Int64 { stamp.correctedNanoseconds }
 
-  /// Its day in the books. An expiry does not share the value date of its hold.
+  /// Returns the operation's day in the books. An expiry does not share the value date of its hold.
   package func day(in calendar: BookCalendar) -> Day {
     calendar.day(of: sequence, time: time, valueDate: expired == nil ? operation.valueDate : nil)
   }
@@ -88,8 +89,9 @@ package struct DecidedOperation: Sendable {
     entries.first?.entry.side == .debit ? entries.filter { $0.entry.side == .credit } : entries
   }
 
-  /// Whether it concerns an account for which `isWanted` is true. `isWanted` also gets the position
-  /// of the leg, or nil outside a group, and may see an account several times.
+  /// Returns whether the operation concerns an account for which `isWanted` is true. `isWanted`
+  /// also gets the position of the leg, or nil outside a group, and may see an account several
+  /// times.
   ///
   /// An operation concerns the accounts that it names, those of its entries, and those of its
   /// ``attempts``. The feed's prefixes, searches and permissions all use this rule.

@@ -1,13 +1,13 @@
 package import LedgerRecords
 
-/// What a search asks for.
+/// The conditions of a search for operations.
 package struct OperationFilter: Hashable, Sendable {
-  /// Most pairs of metadata in one search.
+  /// The maximum number of pairs of metadata in one search.
   package static let pairCountMax = Metadata.pairCountMax
 
-  /// An operation must have one term of each.
+  /// Lists of alternative terms. An operation matches if it has at least one term of every list.
   package var clauses: [[SearchTerm]] = []
-  /// Corrected times, nanoseconds since 1970. `to` is excluded.
+  /// Corrected times, in nanoseconds since 1970. `to` is excluded.
   package var from, to: Int64?
 
   package init() {}
@@ -17,14 +17,14 @@ package struct OperationFilter: Hashable, Sendable {
     if let value { clauses.append([SearchTerm(kind, value)]) }
   }
 
-  /// Adds the filter for any of these types, with commas between them. False if one is unknown.
+  /// Adds a filter for a comma-separated list of operation types. Returns false if one is unknown.
   package mutating func require(types: String) -> Bool {
     let names = types.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     clauses.append(Set(names).sorted().map { SearchTerm(.type, $0.utf8) })
     return names.allSatisfy(SearchTerm.typeNames.contains)
   }
 
-  /// The same, and a group also matches by the types of its members.
+  /// Adds a filter for a list of types that also matches groups by the types of their legs.
   package mutating func require(including types: String) -> Bool {
     let names: [String] = types.split(separator: ",", omittingEmptySubsequences: false).map(
       String.init)
@@ -79,14 +79,15 @@ package struct OperationFilter: Hashable, Sendable {
     return rest
   }
 
-  /// Whether ``matches(_:_:seenWith:)`` reads originals.
+  /// Whether the filter has a reference or metadata, for which ``matches(_:_:seenWith:)`` needs the
+  /// referenced holds and payments.
   package var hasTexts: Bool { clauses.contains { $0[0].isText } }
 
   package func includes(_ time: Int64) -> Bool {
     time >= from ?? .min && to.map { time < $0 } ?? true
   }
 
-  /// Whether all filters but the times match.
+  /// Returns whether all filters but the times match.
   package func matches(
     _ operation: DecidedOperation, _ originals: Originals,
     seenWith sight: OperationSight = OperationSight()

@@ -2,7 +2,7 @@ package import LedgerRecords
 
 /// One fact by which an operation can be found.
 package struct SearchTerm: Hashable, Sendable {
-  /// HAZARD: stored indexes have hashes of these numbers.
+  /// The kind of fact that a term describes. HAZARD: stored indexes have hashes of these numbers.
   package enum Kind: UInt8, Sendable {
     case reference, metadata, original, account, currency, type, status, memberType, valueDate
     case force, prefix, amount
@@ -14,8 +14,8 @@ package struct SearchTerm: Hashable, Sendable {
   }
   /// The types of operations, and those that only members of groups have.
   package static let includedNames: [String] = typeNames + [CheckOperation.name]
-  /// A value date has a term for each aligned block of so many days that contains it. So any range
-  /// of days takes few terms.
+  /// A value date has a term for each aligned block of this many days that contains it. So any
+  /// range of days takes few terms.
   static let dayBlockSizes: [Int] = [4096, 256, 16, 1]
   package static let forced: SearchTerm = SearchTerm(.force, "true".utf8)
   package static let applied = SearchTerm(.status, "applied".utf8)
@@ -46,18 +46,19 @@ package struct SearchTerm: Hashable, Sendable {
     name.indices.filter { name[$0] == UInt8(ascii: "/") }.map { SearchTerm(.prefix, name[...$0]) }
   }
 
-  /// The terms of a value date.
+  /// Returns the terms of a value date.
   package static func of(_ valueDate: Day) -> [SearchTerm] {
     dayBlockSizes.map { SearchTerm(valueDate: valueDate.number, blockSize: $0) }
   }
 
-  /// The terms of an account that an operation concerns.
+  /// Returns the terms of an account that an operation concerns.
   package static func of(_ account: AccountKey) -> [SearchTerm] {
     [SearchTerm(.account, account.name), SearchTerm(.currency, account.currency.code.utf8)]
       + prefixes(of: account.name)
   }
 
-  /// Whether captures, voids and refunds take it over from their originals.
+  /// Whether the term is a reference or a metadata pair. Captures, voids and refunds inherit such
+  /// terms from the operation that they refer to.
   package var isText: Bool { kind == .reference || kind == .metadata }
 
   /// Whether the term depends on the accounts that an operation concerns.
@@ -74,12 +75,12 @@ package struct SearchTerm: Hashable, Sendable {
 
 /// What a reader with limited permissions sees of an operation.
 package struct OperationSight {
-  /// The positions of the legs that it may not see.
+  /// The positions of the legs that the reader may not see.
   package var hiddenMembers: Set<Int> = []
-  /// Nil if it sees all referenced operations.
+  /// Decides whether the reader may see a referenced operation; nil if it may see all of them.
   package var originals: Originals.Sight?
 
-  /// The sight of a reader that sees everything.
+  /// Creates the sight of a reader that sees everything.
   package init() {}
 }
 

@@ -9,12 +9,12 @@ struct BankStatement {
 
   init(_ statement: Statement, _ zone: Zone) { (self.statement, self.zone) = (statement, zone) }
 
-  /// Elements inside each other, with markup in the last.
+  /// Returns nested XML elements, with the given markup inside the innermost one.
   private func element(_ path: String, _ contents: String...) -> String {
     path.split(separator: "/").reversed().reduce(contents.joined()) { "<\($1)>\($0)</\($1)>" }
   }
 
-  /// A text that fits, or `~` and the beginning of its SHA-256.
+  /// Returns the text if it fits the field, and otherwise `~` followed by the start of its SHA-256.
   private func fitted(_ text: String, _ length: Int) -> String {
     guard text.unicodeScalars.count > length || text.utf8.first == UInt8(ascii: "~") else {
       return Escaping.markup(text)
@@ -48,7 +48,7 @@ struct BankStatement {
     ) + "\n"
   }
 
-  /// `isFirst`: no earlier one is of its event.
+  /// Returns the XML of an entry. `isFirst` says that no earlier entry belongs to the same event.
   private func entry(_ entry: BookEntry, isFirst: Bool, isUncertain: Bool) throws(StatementError)
     -> String
   {
@@ -61,7 +61,7 @@ struct BankStatement {
       let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
       return element("Ustrd", Escaping.markup(part))
     }
-    // Importers drop an entry whose reference they know.
+    // Accounting programs skip an entry whose reference they have already imported.
     let reference = element(
       "AcctSvcrRef", entry.text(.sequence) + (isFirst ? "" : "-\(entry.number)"))
     let given = entry.metadata(.endToEndID).flatMap {
@@ -105,14 +105,14 @@ struct BankStatement {
           "camt.053 cannot hold \(key.currency.code): it has codes of three letters, and up "
           + "to 5 decimals; use CSV or JSON")
     }
-    // Importers drop a statement whose id they know.
+    // Accounting programs skip a statement whose id they have already imported.
     let sums = [statement.opening.balance, closing.balance, closing.heldOut]
     let isUsual = statement.logEnd == nil && statement.byDate == nil
     let state = isUsual ? "" : " \(statement.entries.count) \(sums)"
     let id = fitted("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
     let creation = element("CreDtTm", zone.text(created, decimals: 0))
     let (from, to) = (period.lowerBound, period.upperBound)
-    // Both ends belong to its period.
+    // In camt.053, both ends of the period are inclusive.
     let known = statement.logEnd.map { max($0, statement.entries.last?.time.corrected ?? $0) }
     let last = Int64(max(min(Int128(to) - 1000, Int128(known ?? .max)), Int128(from)))
     var body =

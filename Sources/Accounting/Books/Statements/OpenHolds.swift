@@ -3,12 +3,14 @@ import PlainText
 
 /// A hold that still reserves money.
 package struct OpenHold: Sendable {
-  /// The entry that made it.
+  /// The entry that made the hold.
   package let entry: BookEntry
-  /// What it still reserves, minor units: negative of the account's money, positive for it.
+  /// The amount that the hold still reserves, in minor units. It is negative if the account is the
+  /// sender, and positive if it is the receiver.
   package let remaining: Int128
 
-  /// A hold from its entry, and the text of ``remaining``; nil if that is no amount.
+  /// Creates a hold from its entry, and the text of ``remaining``. Returns nil if that is not an
+  /// amount.
   package init?(_ entry: BookEntry, remaining text: String?) {
     guard let remaining = AccountSums.units(text) else { return nil }
     (self.entry, self.remaining) = (entry, remaining)
@@ -26,13 +28,12 @@ package struct OpenHolds: Sendable {
   private var sums: [StepName: (made: BookEntry?, remaining: Int128)] = [:]
   /// The names of the open holds, which expiries do not state.
   private var names: [StepID: StepName] = [:]
-  /// The sum of what the holds that were found reserve, either way.
+  /// The total that the open holds found so far reserve, in both directions.
   package private(set) var reserved: Int128 = 0
 
-  /// Before any entry.
   package init() {}
 
-  /// Takes an entry. An expiry that precedes its hold must name it.
+  /// Adds an entry. If an expiry is added before its hold, it must carry the hold's name.
   package mutating func take(_ entry: BookEntry) {
     guard let held = entry.held, let name = held.name ?? held.id.flatMap({ names[$0] }) else {
       return
@@ -49,7 +50,7 @@ package struct OpenHolds: Sendable {
     }
   }
 
-  /// The oldest first.
+  /// The open holds, oldest first.
   package var all: [OpenHold] {
     sums.values.compactMap { made, remaining in made.map { OpenHold($0, remaining) } }
       .filter { $0.remaining != 0 }.sorted { $0.entry.number < $1.entry.number }

@@ -8,31 +8,32 @@ import PlainText
 /// It begins with the first entry whose corrected time is at or after `from`, and ends before the
 /// first at or after `to`. So it has no gaps, and the next period's begins where it ends.
 ///
-/// An operation can reach the log any time after it was stamped, for example after a failover. So
-/// there is a cut-off: an entry that is logged too long after a boundary counts as after it. Once
-/// the log has passed the cut-off, the statement is complete.
+/// An operation can reach the log any time after it was timestamped, for example after a failover.
+/// So there is a cut-off: an entry that is logged too long after a boundary counts as after it.
+/// Once the log has passed the cut-off, the statement is complete.
 package struct Statement: Sendable {
-  /// Whether the cut-off of a boundary has passed at a hybrid time of the log.
+  /// Returns whether the log's hybrid time is so far past a period's boundary that no further entry
+  /// can count as before it.
   package static func isPast(_ boundary: Int64, atLogTime time: Int64) -> Bool {
     Int128(time) - 5_000_000_000 >= boundary
   }
 
-  /// The forms in which it is written.
+  /// The output formats of a statement.
   package enum Format: String, CaseIterable, Sendable {
     case table, csv, json, html, camt053
   }
 
-  /// Whose it is.
+  /// The account that the statement is for.
   package let account: AccountKey
-  /// Nanoseconds since 1970.
+  /// The statement's period, in nanoseconds since 1970.
   package let period: Range<Int64>
-  /// The sums before its first entry.
+  /// The sums before the statement's first entry.
   package var opening: AccountSums
-  /// In the order of the log.
+  /// The statement's entries, in the order of the log.
   package var entries: [BookEntry] = []
   /// The entries that moved money, and whose true time may lie on the other side of a boundary.
   package var uncertain: [BookEntry] = []
-  /// The holds that reserve money at its end, the oldest first.
+  /// The holds that reserve money at the statement's end, the oldest first.
   package var openHolds: [OpenHold] = []
   /// The time at which the log ends, if that is before the period does. The closing figures may
   /// then still change.
@@ -52,11 +53,11 @@ package struct Statement: Sendable {
     "The account has backdated entries, and these figures go by the time of logging. The statement"
     + " by date has each entry on its own day: say --dates value, or dates=value in the API."
 
-  /// Of a statement by dates: its days, and whether they are all closed.
+  /// For a statement by booking date: its days, and whether all of them are closed.
   package private(set) var byDate: (days: Range<Day>, isFinal: Bool)?
 
-  /// A statement by dates. It lists the entries that moved money and whose dates are among the
-  /// days, by date and then by number, with the balances in that order. It knows no held sums.
+  /// Creates a statement by dates. It lists the entries that moved money and whose dates are among
+  /// the days, by date and then by number, with the balances in that order. It knows no held sums.
   package init(
     of account: AccountKey, days: Range<Day>, isFinal: Bool, opening balance: Int128,
     _ all: [BookEntry]
@@ -72,7 +73,8 @@ package struct Statement: Sendable {
     }
   }
 
-  /// `opening`: the sums before the first entry that it will take.
+  /// Creates an empty statement. `opening` has the account's sums before the first entry that will
+  /// be added.
   package init(of account: AccountKey, period: Range<Int64>, opening: AccountSums = AccountSums()) {
     (self.account, self.period, self.opening) = (account, period, opening)
   }
@@ -100,24 +102,25 @@ package struct Statement: Sendable {
     if isAstride { uncertain.append(entry) }
   }
 
-  /// After the last entry: notes the hybrid time that the log has reached.
+  /// Records the hybrid time that the log has reached. Call it after the last entry.
   package mutating func finish(at time: Int64) {
     logEnd = isOver || Self.isPast(period.upperBound, atLogTime: time) ? nil : time
   }
 
-  /// What holds reserve at its end that are not in ``openHolds``, minor units.
+  /// The amount that holds missing from ``openHolds`` reserve at the end of the period, in minor
+  /// units.
   var unlistedHeld: Int128 {
     openHolds.reduce(closing.heldIn + closing.heldOut) { $0 - abs($1.remaining) }
   }
 
-  /// The sums after its last entry.
+  /// The sums after the statement's last entry.
   package var closing: AccountSums { entries.last?.sums ?? opening }
 
-  /// The number of its entries that moved money, and whose time no stamp proves.
+  /// The number of the statement's entries that moved money, and whose time no timestamp proves.
   var undatableCount: Int { entries.count { $0.change != 0 && $0.time.latest == nil } }
 
-  /// The text. `created`: now. `offset`: the seconds that a zone is ahead of UTC at a time; CSV and
-  /// JSON are in UTC.
+  /// Renders the statement. `created` is the current time, and `offset` returns the UTC offset of
+  /// the time zone at a time, in seconds. CSV and JSON always use UTC.
   package func text(
     _ format: Format, created: Int64, guardsFormulas: Bool = true,
     offset: @escaping (Int64) -> Int = { _ in 0 }
@@ -150,7 +153,7 @@ package struct Statement: Sendable {
 
 /// Why a statement cannot be written in a form.
 package struct StatementError: Error, Sendable {
-  /// For people.
+  /// The error message for the user.
   package let sentence: String
 }
 
@@ -158,10 +161,11 @@ package struct StatementError: Error, Sendable {
 struct Zone {
   let offset: (Int64) -> Int
 
-  /// The date as 2026-01-02.
+  /// Returns the date as 2026-01-02.
   func day(_ time: Int64) -> String { String(text(time, decimals: 0).prefix(10)) }
 
-  /// RFC 3339. `decimals`: of the seconds; nil for as many as it takes.
+  /// Formats a time in RFC 3339, with `decimals` digits for fractional seconds, or with as many as
+  /// needed.
   func text(_ time: Int64, decimals: Int? = nil) -> String {
     let minutes = offset(time) / 60
     let (shifted, isBeyond) = time.addingReportingOverflow(Int64(minutes) * 60_000_000_000)

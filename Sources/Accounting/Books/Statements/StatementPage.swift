@@ -1,11 +1,11 @@
 import LedgerRecords
 import PlainText
 
-/// A statement or a report for people: as text, and as HTML that prints well.
+/// A statement or a report for display: as text, and as HTML that prints well.
 package struct StatementPage {
   package struct Section {
     let heading: String
-    /// Those that begin with `>` are aligned to the right.
+    /// The column titles. A leading `>` aligns the column to the right.
     let titles: [String]
     let rows: [[String]]
     let endsWithTotal: Bool

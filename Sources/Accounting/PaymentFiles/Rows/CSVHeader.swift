@@ -2,14 +2,15 @@ import LedgerRecords
 
 /// The separator and the columns of a CSV file.
 struct CSVHeader {
-  /// The first one that fits is taken. A comma may also be a decimal mark, so it is the last.
+  /// The possible separators, in the order in which they are tried. The comma is last, because it
+  /// may also be a decimal mark.
   static let separators = Array("\t;|,".utf8)
-  /// Most lines up to the header.
+  /// The maximum number of lines up to the header.
   static let lineCountMax = 50
 
   let separator: UInt8
   let columns: [ColumnName]
-  /// Its line; nil if the file has none, and options give the columns by number.
+  /// The header's line, or nil if the file has none, and options give the columns by number.
   let line: Int?
   /// Whether a space follows each separator.
   let isPadded: Bool
@@ -39,7 +40,7 @@ struct CSVHeader {
 
   func position(of field: PaymentField) -> Int? { columns.firstIndex { $0.fields.contains(field) } }
 
-  /// The number of cells that name a field by a word.
+  /// Returns how many cells are the name of a known field.
   private static func namedCount(
     _ text: [UInt8], _ separator: UInt8, _ options: ReadingOptions
   ) -> Int {
@@ -49,8 +50,8 @@ struct CSVHeader {
     }
   }
 
-  /// A line as a header, with the separator under which it names most fields; nil if that is less
-  /// than two.
+  /// Parses a line as a header, using the separator that yields the most known fields. Returns nil
+  /// if there are fewer than two.
   static func named(
     by text: [UInt8], line: Int, separators: [UInt8] = separators, _ options: ReadingOptions
   ) -> CSVHeader? {
@@ -64,7 +65,8 @@ struct CSVHeader {
   /// A record as it is written, and the line on which it begins.
   typealias Text = (line: Int, text: [UInt8])
 
-  /// Reads up to the header. Without a header, `first` is the first row. Nil if the file is empty.
+  /// Reads up to the header. Without a header, `first` is the first row. Returns nil if the file is
+  /// empty.
   static func find(
     in source: inout TextSource, _ options: ReadingOptions, _ remarks: inout Remarks
   ) throws(FileFault) -> (header: CSVHeader, first: Text?)? {
@@ -78,7 +80,7 @@ struct CSVHeader {
         separators = Array(word.dropFirst(4).prefix(1))
         continue
       }
-      // A spreadsheet quotes a title that it has wrapped.
+      // A spreadsheet puts quotes around a title that contains a line break.
       while source.line - line < lineCountMax, text.count <= TextSource.rowByteCountMax,
         separators.contains(where: { CSVRecord(text, separator: $0).isOpen }),
         text.count(where: { $0 == 0x22 }) % 2 == 1, let more = try source.nextLine()
@@ -106,7 +108,7 @@ struct CSVHeader {
         + " receiver=Payee, or without a header numbers like --column receiver=1.")
   }
 
-  /// The number of cells that a row without a header must have.
+  /// Returns the number of cells that a row without a header must have.
   static func requiredCount(_ options: ReadingOptions) -> Int {
     let numbers = [.sender, .receiver, .amount].compactMap {
       options.columns[$0].flatMap { Int($0) }
@@ -114,8 +116,8 @@ struct CSVHeader {
     return max(numbers.max() ?? 0, 2)
   }
 
-  /// The columns that options give by number, if the line has enough cells. It is a header if its
-  /// amount is a word.
+  /// Returns the columns that options give by number, if the line has enough cells. It is a header
+  /// if its amount is a word.
   private static func numbered(
     by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
   ) -> CSVHeader? {
@@ -158,7 +160,8 @@ struct CSVHeader {
     cell.bytes.count { (0x61...0x7a).contains($0 | 0x20) } <= 3 && AmountText(cell.bytes) != nil
   }
 
-  /// Throws unless the columns say who pays whom how much, and none of the others may matter.
+  /// Throws unless there are columns for the sender, the receiver and the amount, and no unread
+  /// column could change a payment.
   func check(_ options: ReadingOptions) throws(FileFault) {
     let line = line ?? 1
     for field in PaymentFile.fields {

@@ -60,7 +60,8 @@ struct CSVRecord {
 }
 
 extension CSVRecord {
-  /// The record that begins with a line. Adds its further lines to that.
+  /// Parses the record that starts with a line, and reads further lines while a quoted cell is
+  /// open.
   init(_ whole: inout [UInt8], separator: UInt8, line: Int, rest: inout TextSource)
     throws(FileFault)
   {

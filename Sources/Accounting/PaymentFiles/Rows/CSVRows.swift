@@ -9,14 +9,15 @@ struct CSVRows: RowSource {
   private var pending: CSVHeader.Text?
   private let amountPosition: Int
   private let hasDates: Bool
-  /// Number of columns up to the last one that has a name.
+  /// The number of columns up to the last one that has a name.
   private let width: Int
   private let isExported: Bool
-  /// The first field of each column, and the further fields that are read from the same one.
+  /// For each column, the first field that is read from it, and separately any further fields of
+  /// the same column.
   private let firstFields: [PaymentField?]
   private let twins: [(field: PaymentField, first: PaymentField)]
-  /// Without a header: the fewest cells of a row, and the widest row whose amount a comma may have
-  /// split.
+  /// For a file without a header: the smallest number of cells in a row, and the widest row whose
+  /// amount may have been split at a comma.
   private var narrowest = Int.max
   private var split: (count: Int, line: Int, text: [UInt8])?
   private var hasWarnedOfCells = false
@@ -24,7 +25,7 @@ struct CSVRows: RowSource {
   var isJSON: Bool { false }
   var isProposal: Bool { header.isProposal }
 
-  /// Reads the header. Nil if the file has nothing but empty rows.
+  /// Reads the header. Returns nil if the file has nothing but empty rows.
   init?(_ source: TextSource, _ options: ReadingOptions) throws(FileFault) {
     var source = source
     guard let found = try CSVHeader.find(in: &source, options, &remarks) else { return nil }
@@ -92,7 +93,8 @@ struct CSVRows: RowSource {
     }
   }
 
-  /// Whether a line repeats the header, as in files that were joined. Throws if it is another one.
+  /// Returns whether a line repeats the header, as in files that were joined. Throws if it is
+  /// another one.
   private func isHeader(_ text: [UInt8], line: Int) throws(FileFault) -> Bool {
     guard let other = CSVHeader.named(by: text, line: line, options) else { return false }
     let names = { (header: CSVHeader) in header.columns.map { PaymentField.simpleName($0.name) } }
@@ -108,13 +110,14 @@ struct CSVRows: RowSource {
   private func checkCount(_ cells: [Cell], _ text: [UInt8], line: Int) throws(FileFault) {
     var fits = cells.count >= width && cells[width...].allSatisfy(\.isBlank)
     if fits, cells.count > header.columns.count, header.separator == DecimalMark.comma.byte {
-      // `80,50` without quotes, and an empty cell that it has pushed out.
+      // An unquoted amount like `80,50` pushes an empty last cell beyond the last column.
       fits = cells[amountPosition + 1].bytes.first?.isDigit != true
     }
     guard fits else { throw countFault(cells, text, line: line) }
   }
 
-  /// Without a header, the optional cells at the end differ from row to row.
+  /// Checks the number of cells in a file without a header, where rows may omit optional cells at
+  /// the end.
   private mutating func checkFreeCount(_ cells: [Cell], _ whole: [UInt8], line: Int)
     throws(FileFault)
   {

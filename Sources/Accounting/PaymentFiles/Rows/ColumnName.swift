@@ -4,28 +4,28 @@ import PlainText
 /// What the name of a column, or a key of JSON, means.
 struct ColumnName {
   let name: String
-  /// The fields that are read from it.
+  /// The fields that are read from the column.
   let fields: [PaymentField]
-  /// Whether an option says that it is not read.
+  /// Whether an option says that the column is not read.
   let isIgnored: Bool
-  /// Whether an export adds it.
+  /// Whether an export adds the column.
   let isAdded: Bool
-  /// What it says of the amounts in it.
+  /// The currency or unit that the column's name states for its amounts.
   let unit: AmountUnit?
-  /// Whether it is the `sequence` of an export.
+  /// Whether the column is the `sequence` of an export.
   let isSequence: Bool
-  /// Whether it has the value date.
+  /// Whether the column has the value date.
   let isValueDate: Bool
-  /// Whether it has that only if no other column does.
+  /// Whether the column has the value date only if no other column does.
   let isSecondDate: Bool
-  /// The key under which its cells are stored as metadata.
+  /// The key under which the column's cells are stored as metadata.
   let metadataKey: [UInt8]?
-  /// Whether it says if the payment was made.
+  /// Whether the column says if the payment was made.
   let isStatus: Bool
   private let mayBeStatus: Bool
   private let isHistory: Bool
   private let mayChangeEffect: Bool
-  /// The local date, if it has the date on which to pay.
+  /// The local date, if the column has the date on which to pay.
   private let today: String?
 
   static let metadataPrefix: String = "metadata."
@@ -46,7 +46,7 @@ struct ColumnName {
     .reference: ["ref"],
   ]
 
-  /// `number`: its position in CSV, from 1.
+  /// Interprets a column's name. `number` is its position in a CSV file, from 1.
   init(_ name: String, number: Int? = nil, _ options: ReadingOptions) {
     let simple = PaymentField.simpleName(name)
     func isMeant(_ given: String) -> Bool {
@@ -103,14 +103,15 @@ struct ColumnName {
         + " '\(name)' to book them today.")
   }
 
-  /// How to read it, if it is not read and may have value dates.
+  /// A hint that tells the user how to read this column, if it is unread and may contain value
+  /// dates.
   var dateAdvice: String? {
     let simple = PaymentField.simpleName(name)
     guard isUnknown, simple.hasSuffix("date") || simple.hasSuffix("datum") else { return nil }
     return "To book the payments on their dates, say --column '\(PaymentFile.dateField)=\(name)'."
   }
 
-  /// The fields for which it may have been meant.
+  /// The fields whose names resemble the column's.
   var nearFields: [PaymentField] {
     let simple = PaymentField.simpleName(name)
     guard isUnknown, simple.utf8.count <= 64 else { return [] }
@@ -133,7 +134,7 @@ struct ColumnName {
     }
     guard mayChangeEffect else { return }
     let value = cell.bytes.text
-    // As in the lines of `syncpay events`.
+    // The output of `syncpay events` has such values.
     let movesNothing: Bool =
       ["rejected", StepType.expiry.name].contains(value.lowercased())
       || mayBeStatus && RowStatus.isUnpaid(cell.bytes, inHistory: isHistory)
@@ -145,7 +146,7 @@ struct ColumnName {
         + ", or say --ignore-column '\(name)'.")
   }
 
-  /// The fault of a name that is near a field which is absent.
+  /// Returns the error for an unknown column whose name resembles that of a missing field.
   func fault(near field: PaymentField, line: Int) -> FileFault {
     FileFault(
       line: line,

@@ -4,18 +4,22 @@ import PlainText
 
 /// What a pain.001 says of a payment besides its fields.
 package final class CreditTransfer: Sendable {
-  /// Its id is the stem, and how often the file has had that.
+  /// The first part of the payment's id. The rest counts how often this stem has occurred in the
+  /// file.
   package let stem: String, place: Int
-  /// Whether its `EndToEndId` says nothing, so that other payments probably have the same stem.
+  /// Whether the payment has no meaningful `EndToEndId`, so that other payments probably have the
+  /// same stem.
   package let isUnnamed: Bool
-  /// The day on which it is due or its file was made, whichever is later; empty if neither is
-  /// given.
+  /// The day on which the payment is due or its file was made, whichever is later, or empty if
+  /// neither is given.
   package let day: String
-  /// The ids that it has if its debtor's IBAN is spelled otherwise; only for the first payments.
+  /// The ids that the payment has if its debtor's IBAN is spelled otherwise; only for the first
+  /// payments.
   package let otherIDs: [[UInt8]]
-  /// What is stored with it. The same id with other values is another payment.
+  /// The metadata to store with the payment. The same id with other metadata counts as another
+  /// payment.
   let metadata: [(key: StaticString, value: [UInt8])]
-  /// The fields that 1.2.0 read otherwise.
+  /// The values that release 1.2.0 read differently.
   let earlier: [(PaymentField, [UInt8])]
 
   init(
@@ -28,11 +32,12 @@ package final class CreditTransfer: Sendable {
   }
 }
 
-/// Makes a row of the texts of one payment, each under its path.
+/// Builds a row from the XML texts of one payment, which are keyed by their element paths.
 struct CreditTransferFields {
   typealias Texts = [String: [UInt8]]
 
-  /// The forms of an account's number in all versions, the first that is there.
+  /// The paths of an account number in all versions of pain.001. The first one that is present is
+  /// used.
   private static let numbers = [
     "Id/IBAN", "Id/Othr/Id", "Id/BBAN", "Id/UPIC", "Id/PrtryAcct/Id", "Prxy/Id",
   ]
@@ -45,12 +50,12 @@ struct CreditTransferFields {
     "Id/Othr/SchmeNm/Cd", "Id/Othr/SchmeNm/Prtry", "Prxy/Tp/Cd", "Prxy/Tp/Prtry",
   ]
   private static let issuer: String = "Id/Othr/Issr"
-  /// The parts of a reference, in its order.
+  /// The elements that are joined to form a payment's reference, in that order.
   static let remittance = [
     "Strd/CdtrRefInf/Ref", "Strd/CdtrRefInf/CdtrRef", "Strd/RfrdDocInf/Nb",
     "Strd/RfrdDocInf/RfrdDocNb", "Ustrd", "Strd/AddtlRmtInf",
   ].map { "RmtInf/" + $0 }
-  /// The paths that it reads, except those of ``remittance``.
+  /// The element paths that are read, apart from those in ``remittance``.
   static let paths =
     ["Dbtr", "Cdtr"].flatMap { party in
       paths(of: party)
@@ -64,7 +69,8 @@ struct CreditTransferFields {
   private let ignored: [String]
   private let allowsSimilarNames: Bool
   private var repeats: [Digest256: Int] = [:]
-  /// For a kind of bank code and a number that is no IBAN: the first bank, and its line.
+  /// For each kind of bank code and each account number other than an IBAN: the bank with which it
+  /// first appeared, and that line.
   private var firstBanks: [[UInt8]: (code: [UInt8], line: Int)] = [:]
 
   init(_ options: ReadingOptions) throws(FileFault) {
@@ -83,7 +89,7 @@ struct CreditTransferFields {
 
   func ignores(_ name: String) -> Bool { ignored.contains(name) }
 
-  /// The row without its amount. `due`: the block's day.
+  /// Returns the payment's row without its amount. `due` is the execution date of its block.
   mutating func row(
     _ own: Texts, block: Texts, message: Texts, due: [UInt8], line: Int, _ remarks: inout Remarks
   ) throws(FileFault) -> FileRow {
@@ -141,7 +147,7 @@ struct CreditTransferFields {
     return row
   }
 
-  /// The usual ways to write an IBAN; none for another name.
+  /// The usual ways to write an IBAN, or none for another name.
   private static func spellings(of name: [UInt8]) -> [[UInt8]] {
     guard IBAN(name) != nil else { return [] }
     let groups = stride(from: 0, to: name.count, by: 4).map { name[$0...].prefix(4) }
@@ -158,7 +164,7 @@ struct CreditTransferFields {
       ))
   }
 
-  /// The beginning of UTF-8, in whole characters.
+  /// Shortens UTF-8 text without splitting a character.
   private static func cut(_ text: [UInt8], byteCount: Int) -> [UInt8] {
     guard text.count > byteCount else { return text }
     return Array(text[..<(text[...byteCount].lastIndex { $0 & 0xc0 != 0x80 } ?? 0)])
@@ -173,7 +179,7 @@ struct CreditTransferFields {
     if let iban = IBAN(written), form == Self.numbers[0] || iban.isValid {
       return (iban.compact, written)
     }
-    // All that tells two accounts with one number apart.
+    // These values distinguish two accounts that have the same number.
     var marks: [(kind: UInt8, name: String, code: [UInt8])] = []
     for (kind, path) in Self.banks.enumerated() {
       guard let given = texts["\(party)Agt/\(path)"], !given.isEmpty else { continue }

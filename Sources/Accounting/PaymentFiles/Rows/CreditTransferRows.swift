@@ -4,7 +4,7 @@ import PlainText
 
 /// The payments of a customer credit transfer initiation (ISO 20022 pain.001).
 struct CreditTransferRows: RowSource {
-  /// Most payments of a file. Their ids are counted in memory.
+  /// The maximum number of payments of a file. Their ids are counted in memory.
   private static let countMax = 1_000_000
   private static let depthMax = 32
   /// Decimals of a control sum.
@@ -30,7 +30,7 @@ struct CreditTransferRows: RowSource {
   private var open: [Totals] = [Totals()]
   private var fields: CreditTransferFields
   private(set) var remarks = Remarks()
-  /// The number of open elements around the message, and the first of all.
+  /// The number of open elements around the message, and the name of the root element.
   private var envelopeDepth = 0
   private var root: (space: String, name: String)?
   private var hasMessage = false
@@ -50,7 +50,8 @@ struct CreditTransferRows: RowSource {
   var isJSON: Bool { false }
   var dialect: String { "ISO 20022 pain.001" }
 
-  /// A pipe is read to its end first, because only there the control sum is known to hold.
+  /// Returns the next payment. A pipe is first read to its end, because only then can the control
+  /// sum be checked.
   mutating func next() throws(FileFault) -> FileRow? {
     while !isAtEnd, rows.isEmpty || isPipe {
       let piece = try text.nextPiece()
@@ -61,7 +62,7 @@ struct CreditTransferRows: RowSource {
     return rows.popFirst()
   }
 
-  /// The number of elements above those of the innermost of ``open``.
+  /// The number of XML elements that enclose the contents of the innermost element in ``open``.
   private var depth: Int { open.count + 1 }
 
   private mutating func take(_ event: XMLReader.Event, _ line: Int) throws(FileFault) {
@@ -150,7 +151,8 @@ struct CreditTransferRows: RowSource {
     open[open.count - 1].values[key] = (earlier.map { $0 + [0x20] } ?? []) + value
   }
 
-  /// An unsigned decimal of XML Schema in units of ``decimals``, and as a number of JSON.
+  /// Parses an unsigned XML Schema decimal, and returns it both scaled by ``decimals`` and as a
+  /// JSON number.
   private static func decimal(_ text: [UInt8], _ line: Int) throws(FileFault) -> (Int128, [UInt8]) {
     let parts = text.trimmingPrefix([0x2b]).split(separator: 0x2e, omittingEmptySubsequences: false)
     let (whole, fraction) = (parts[0].drop { $0 == 0x30 }, parts.dropFirst().first ?? [])
@@ -210,8 +212,8 @@ struct CreditTransferRows: RowSource {
     rows.append(row)
   }
 
-  /// The day of a block; empty if it has none. Throws unless its payments are transfers that are
-  /// due.
+  /// Returns the day of a block, or empty if it has none. Throws unless its payments are transfers
+  /// that are due.
   private func checkTerms(_ block: Totals) throws(FileFault) -> [UInt8] {
     if let method = block.values["PmtMtd"], !["TRF", "TRA"].contains(method.text) {
       throw FileFault(line: block.line, "PmtMtd is \(method.shown), and no transfer.")

@@ -29,38 +29,39 @@ struct Cell: Sendable {
 
 /// The cells of one payment.
 struct FileRow: Sendable {
-  /// The line on which it begins, from 1.
+  /// The line on which the row begins, from 1.
   let line: Int
-  /// Whether it has the columns that an export adds.
+  /// Whether the row has the columns that an export adds.
   var isExported = false
   /// The members of a JSON object that are no fields, as they were written.
   var others: [[UInt8]] = []
   /// The currency's symbol in the name of the amount's column.
   var symbol: String?
-  /// Whether it counts only if nothing else states the currency.
+  /// Whether ``symbol`` applies only if nothing else states the currency.
   var isSymbolMereWord: Bool = false
-  /// The number of its cells in CSV that are not blank.
+  /// The number of the row's cells in CSV that are not blank.
   var filledCount = 0
-  /// In an export, the event of a row whose id the export has made.
+  /// For a row of an export with a generated id, the sequence of its event.
   var sequence: UInt64?
   var transfer: CreditTransfer?
-  /// Whether its currency's cell is blank, before an option has filled it; nil if it has none.
+  /// Whether the row's currency's cell is blank, before an option has filled it, or nil if it has
+  /// none.
   var isCurrencyBlank: Bool?
-  /// A text that was read with an apostrophe which may be a guard.
+  /// A text whose leading apostrophe was kept, although it may be an export's escape for a formula.
   var keptGuard: [UInt8]?
   var id, sender, receiver, amount, currency, reference: Cell?
-  /// Its value date; blank if it has none, and nil if the file's dates are not read.
+  /// The row's value date; blank if it has none, and nil if the file's dates are not read.
   var date: Cell?
   private var hasDates: (first: Bool, second: Bool) = (false, false)
   /// A date that was read without the offset of its time.
   var ignoredOffset: [UInt8]?
   var metadata: [(key: [UInt8], value: [UInt8])] = []
-  /// The column that says whether it was paid, and its cell.
+  /// The column that says whether the row was paid, and its cell.
   var status: (column: String, text: [UInt8])?
 
   init(line: Int) { self.line = line }
 
-  /// Nil if the file has no such column, or the object no such key.
+  /// The cell of a field, or nil if the file has no such column or key.
   subscript(field: PaymentField) -> Cell? {
     get {
       switch field {
@@ -84,7 +85,7 @@ struct FileRow: Sendable {
     }
   }
 
-  /// About the length of its request.
+  /// About the length of the row's request.
   var byteCount: Int {
     func count(_ cell: Cell?) -> Int { cell?.bytes.count ?? 0 }
     return (transfer == nil ? 96 : 512) + count(id) + count(sender) + count(receiver)
@@ -92,7 +93,7 @@ struct FileRow: Sendable {
       + metadata.reduce(0) { $0 + $1.key.count + $1.value.count + 20 }
   }
 
-  /// Takes what the name of the amount's column says of the currency.
+  /// Applies the currency that the name of the amount column states.
   mutating func take(_ unit: AmountUnit?) throws(FileFault) {
     guard let unit else { return }
     (symbol, isSymbolMereWord) = (unit.symbol ?? unit.unknownCode, unit.isMereWord)
@@ -107,7 +108,8 @@ struct FileRow: Sendable {
         + " --ignore-column currency.")
   }
 
-  /// Takes a cell with the value date. The second kind of column fills in where the first is empty.
+  /// Stores a cell with the value date. A secondary date column is used only if the primary one is
+  /// empty.
   mutating func take(date cell: Cell, of column: ColumnName) throws(FileFault) {
     let isRepeated: Bool =
       column.isSecondDate
@@ -118,7 +120,8 @@ struct FileRow: Sendable {
     if date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank { date = cell }
   }
 
-  /// Takes a cell that is no field. Throws if it asks for something else than a plain payment.
+  /// Handles a cell that belongs to no payment field. Throws if it requests anything but a plain
+  /// payment.
   mutating func take(_ cell: Cell, of column: ColumnName) throws(FileFault) {
     try column.requireNoEffect(of: cell, line: line)
     if column.isStatus { status = (column.name, cell.bytes) }
@@ -138,9 +141,9 @@ struct FileRow: Sendable {
   }
 }
 
-/// What a person should learn of a file besides its payments.
+/// The warnings and skipped lines to report about a file.
 struct Remarks {
-  /// Most that are listed of each.
+  /// The maximum number of remarks of each kind.
   private static let countMax = 1000
 
   private(set) var warnings: [String] = []
@@ -158,11 +161,11 @@ struct Remarks {
 /// The rows of a file, in one of its forms.
 protocol RowSource {
   var text: TextSource { get }
-  /// The form, for people.
+  /// A description of the format, to show to the user.
   var dialect: String { get }
   var isJSON: Bool { get }
-  /// Of the rows so far.
+  /// The remarks about the rows that have been read.
   var remarks: Remarks { get }
-  /// The next row that is not empty; nil at the end.
+  /// Returns the next row that is not empty, or nil at the end.
   mutating func next() throws(FileFault) -> FileRow?
 }

@@ -25,7 +25,7 @@ struct JSONRows: RowSource {
   var isJSON: Bool { true }
   var dialect: String { "JSON" }
   private(set) var remarks: Remarks = Remarks()
-  /// The keys that /v1/operations would obey, until a warning has named them.
+  /// The keys that `/v1/operations` would act on, and that no warning has mentioned yet.
   private var unnamed: Set<String> = ["force", PaymentFile.dateField]
 
   mutating func next() throws(FileFault) -> FileRow? {
@@ -51,7 +51,7 @@ struct JSONRows: RowSource {
     throw FileFault(line: arrayLine, "this array has no end. Is the file cut off?")
   }
 
-  /// Removes the bytes up to the brace that closes the next one.
+  /// Consumes and returns the next JSON object, up to its closing brace.
   private mutating func object() throws(FileFault) -> [UInt8] {
     let line = text.line
     var bytes: [UInt8] = []

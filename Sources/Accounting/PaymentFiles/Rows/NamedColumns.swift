@@ -27,8 +27,8 @@ struct NamedColumns {
         + " \(required[required.count - 1]).")
   }
 
-  /// The next row that is not empty, with its cells in the order of the names. `isComplete`: it has
-  /// one field for each column.
+  /// Returns the next row that is not empty, with its cells in the order of the names. `isComplete`
+  /// means that it has one field for each column.
   mutating func next() throws(FileFault) -> (line: Int, cells: [[UInt8]], isComplete: Bool)? {
     while case let line = text.line, var whole = try text.nextLine() {
       let record: CSVRecord = try CSVRecord(&whole, separator: separator, line: line, rest: &text)

@@ -7,10 +7,10 @@ struct BAI2Reader {
   private struct Record {
     let line: Int
     let code: Int
-    /// What has not been read of each of its lines, the last one first.
+    /// The unread rest of each of the record's lines, in reverse order.
     var rest: [ArraySlice<UInt8>]
 
-    /// The next field; empty after the last.
+    /// Returns the next field; empty after the last.
     mutating func next() -> [UInt8] {
       guard let text = rest.popLast() else { return [] }
       let end = text.firstIndex(of: UInt8(ascii: ",")) ?? text.endIndex
@@ -39,7 +39,7 @@ struct BAI2Reader {
   private var statement: ReadStatement?
   /// The sum of the account's amounts without their directions, which its trailer repeats.
   private var control = BankAmount.zero
-  /// The accounts of the group, and the groups of the file.
+  /// The number of accounts in the current group, and of groups in the file.
   private var counts = (accounts: 0, groups: 0)
   private var isInFile = false
   /// The statements of the group, and for each account and currency the place of its last one.
@@ -129,8 +129,8 @@ struct BAI2Reader {
     }
   }
 
-  /// Adds a section to its group. A further one of an account continues the last one, unless their
-  /// balances show that each is complete.
+  /// Adds an account's section to its group. A second section of an account continues the first,
+  /// unless their balances show that each is complete.
   private mutating func join(_ section: ReadStatement) {
     let key: [String?] = [section.account, section.currency]
     guard let place = lastSections[key], section.addsUp != true || sections[place].addsUp != true
@@ -144,7 +144,7 @@ struct BAI2Reader {
     sections[place].closing = section.closing ?? sections[place].closing
   }
 
-  /// Nil for an empty field.
+  /// Parses an amount, or returns nil for an empty field.
   private func amount(_ text: [UInt8], _ line: Int) throws(FileFault) -> BankAmount? {
     guard !text.isEmpty else { return nil }
     let decimals = AmountText.decimals(of: statement?.currency ?? "")
@@ -174,7 +174,7 @@ struct BAI2Reader {
     }
   }
 
-  /// Nil for a message without money.
+  /// Parses a transaction record, or returns nil if it is only a message.
   private mutating func entry(_ record: inout Record, on day: Day) throws(FileFault) -> BankEntry? {
     var entry = BankEntry(line: record.line)
     let (type, amount) = (record.next(), try amount(record.next(), record.line))

@@ -5,7 +5,8 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
   private static let decimals = 12
   private static let wholeDigitCountMax = 18
 
-  /// In 10^−``decimals``. The limits leave room for the sum of 100 million amounts.
+  /// The amount, scaled by 10^``decimals``. The limits leave room for the sum of 100 million
+  /// amounts.
   package private(set) var units: Int128
 
   package static let zero = BankAmount(units: 0)
@@ -17,7 +18,8 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
   package var isNegative: Bool { units < 0 }
   var magnitude: BankAmount { isNegative ? -self : self }
 
-  /// Nil if it has more decimals than that, or more than 30 digits.
+  /// Converts the amount to minor units. Returns nil if it has too many decimals, or more than 30
+  /// digits.
   package func minorUnits(decimals: Int) -> Int128? {
     guard decimals > Self.decimals else {
       let (whole, rest) = units.quotientAndRemainder(
@@ -28,7 +30,7 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
     return abs(units) <= Self.power(30) / scale ? units * scale : nil
   }
 
-  /// With the decimals of a currency, and more where it has more.
+  /// Formats the amount with at least a currency's number of decimals.
   package func text(in currency: String?) -> String {
     let least = AmountText.decimals(of: currency ?? "")
     let count = (least...Self.decimals).first { minorUnits(decimals: $0) != nil } ?? Self.decimals
@@ -41,7 +43,7 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
 
 extension BankAmount {
   /// Reads digits with an optional sign, and a point or a comma before the decimals.
-  /// `impliedDecimals`: so many digits are decimals, and there is no mark.
+  /// `impliedDecimals`: this many digits are decimals, and there is no mark.
   init(_ text: some Collection<UInt8>, impliedDecimals: Int? = nil, line: Int) throws(FileFault) {
     let isNegative = text.first == UInt8(ascii: "-")
     let number = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0)

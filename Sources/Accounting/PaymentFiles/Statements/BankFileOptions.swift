@@ -1,13 +1,13 @@
-/// What a person says about a statement that its file cannot say: by options, or in a layout file,
-/// whose lines have the same names and values.
+/// The user's options for reading bank statements. They come from the command line, or from a
+/// layout file with the same names and values.
 package struct BankFileOptions: Sendable, Equatable {
-  /// What gives the directions of the amounts in one column.
+  /// How a file with one amount column distinguishes debits from credits.
   package enum Signs: String, CaseIterable, Sendable {
     /// Debits are negative.
     case amount
     /// Credits are negative, as on the statements of many cards.
     case reversed
-    /// The words in another column.
+    /// Another column says whether each amount is a debit or a credit.
     case column
   }
 
@@ -15,7 +15,8 @@ package struct BankFileOptions: Sendable, Equatable {
 
   private static let layoutLineCountMax: Int = 1000
 
-  /// By a name that iconv(3) knows; nil: UTF-8, UTF-16 or Windows-1252.
+  /// The encoding, by a name that iconv(3) knows. If it is nil, UTF-8, UTF-16 and Windows-1252 are
+  /// detected.
   package var encoding: String?
   /// The currency of a CSV file that names none, in capitals.
   package var currency: String?
@@ -51,7 +52,7 @@ package struct BankFileOptions: Sendable, Equatable {
     try set(settings)
   }
 
-  /// Applies settings over the present ones. They must not contradict each other.
+  /// Applies settings over the current ones. They must not contradict each other.
   package mutating func set(_ settings: [(name: String, value: String)]) throws(FileFault) {
     for (name, value) in settings { try set(name, to: value) }
     for (name, value) in settings {

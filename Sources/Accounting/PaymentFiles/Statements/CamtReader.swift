@@ -45,7 +45,7 @@ struct CamtReader {
   private var statedCount: Int?
   /// The day on which the statement was made.
   private var created: Day?
-  /// The balance or the entry that is open, and the payments of that.
+  /// The balance or entry that is being parsed, and its individual payments.
   private var sum = Sum()
   private var entry: BankEntry?
   private var payments: [Payment] = []
@@ -240,7 +240,7 @@ struct CamtReader {
     return sum
   }
 
-  /// The day of a date or a time, as it is written.
+  /// Returns the day of a date or a time, as it is written.
   private func day(_ value: [UInt8]) throws(FileFault) -> Day {
     let numbers = [0..<4, 5..<7, 8..<10].map { value.count < 10 ? 0 : value[$0].wholeNumber ?? 0 }
     guard let day = Day(year: numbers[0], month: numbers[1], day: numbers[2]) else {
@@ -273,7 +273,7 @@ struct CamtReader {
       let isDebit = payment.sum.isDebit ?? isDebit
       details.amount = payment.sum.value(in: own).map { isDebit ? -$0 : $0 }
       for text in [payment.remittance] + payment.notes { details.add(text: text) }
-      // A return names the parties of its original.
+      // A returned payment names the parties of the payment that it returns.
       let parties =
         isDebit ? [payment.creditor, payment.debtor] : [payment.debtor, payment.creditor]
       for text in parties[parties[0].contains(account) ? 1 : 0] { details.add(party: text) }

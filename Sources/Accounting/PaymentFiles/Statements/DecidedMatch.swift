@@ -1,4 +1,4 @@
-/// A row of the file in which a person decides matches.
+/// A manual match, from a row of the file that `--matches` names.
 package struct DecidedMatch: Sendable {
   package static let columns = ["bank_id", "ledger_id", "note"]
 
@@ -9,7 +9,7 @@ package struct DecidedMatch: Sendable {
   /// Why an item may stay open.
   package let note: String
 
-  /// The rows of a CSV file that decide something: both ids, or one with a note.
+  /// Returns the rows of a CSV file that decide something: both ids, or one with a note.
   package static func all(in input: FileInput) throws(FileFault) -> [DecidedMatch] {
     var rows: NamedColumns = try NamedColumns(input, columns, requiredCount: 2)
     var all: [DecidedMatch] = []
@@ -19,7 +19,7 @@ package struct DecidedMatch: Sendable {
       guard all.count < StatementFiles.countMax else {
         throw FileFault(line: line, "the file has too many rows.")
       }
-      // A report guards an id that a spreadsheet would take for a formula.
+      // A report puts an apostrophe before an id that a spreadsheet would treat as a formula.
       let id = String(cells[1].trimmingPrefix("'"))
       all.append(DecidedMatch(line: line, bankID: cells[0], ledgerID: id, note: cells[2]))
     }

@@ -44,8 +44,8 @@ struct MT940Reader {
     try reader.endStatement(&files)
   }
 
-  /// A line without control characters and the blocks before a message. German banks may write
-  /// `@@` for the end of a line.
+  /// Returns a line without control characters and the blocks before a message. German banks may
+  /// write `@@` for the end of a line.
   private static func parts(of line: [UInt8]) -> [[UInt8]] {
     var text = line.filter { $0 >= 0x20 }
     while text.last == 0x20 { text.removeLast() }
@@ -123,7 +123,7 @@ struct MT940Reader {
     isAfterEntry = kind == "61" || isAfterEntry && ["86", "NS"].contains(kind)
   }
 
-  /// `C251130EUR1250,5`.
+  /// Parses a balance field, such as `C251130EUR1250,5`.
   private mutating func take(balance text: [UInt8], tag: String, line: Int) throws(FileFault) {
     guard text.count > 7, "CD".utf8.contains(text[0]) else {
       throw FileFault(line: line, "\(text.shown) is no balance.")
@@ -155,7 +155,8 @@ struct MT940Reader {
     }
   }
 
-  /// Value date, perhaps the day of the entry, mark, amount, type, and `reference//the bank's`.
+  /// Parses an entry (field 61): the value date, an optional booking day, the debit or credit mark,
+  /// the amount, the type, and `reference//bank reference`.
   private static func entry(_ text: [UInt8], more: ArraySlice<[UInt8]>, line: Int)
     throws(FileFault) -> (BankEntry, hasDay: Bool)
   {
@@ -177,7 +178,7 @@ struct MT940Reader {
       guard let nearest else { throw FileFault(line: line, "\(Array(written).shown) is no day.") }
       entry.date = nearest
     }
-    // R reverses, and E expects. A letter of the currency may follow.
+    // R marks a reversal, and E an expected entry. A letter of the currency may follow.
     let marks = ["RC": true, "RD": false, "EC": false, "ED": true, "C": false, "D": true]
     let letters = rest.prefix { $0 >= 0x41 }
     let mark = Array(letters.prefix("RE".utf8.contains(letters.first ?? 0) ? 2 : 1)).text

@@ -123,7 +123,7 @@ struct OFXReader {
     }
   }
 
-  /// The only mark of an amount is decimal: OFX has no groups. Some banks write them all the same.
+  /// Parses an amount. OFX allows no thousands separators, but some banks write them anyway.
   private static func amount(_ text: [UInt8], in currency: String?, _ line: Int) throws(FileFault)
     -> BankAmount
   {
@@ -176,12 +176,12 @@ struct OFXReader {
         whole.isClosingOfOtherDay = true
       }
       if whole.entries.contains(where: { $0.isBooked && $0.date > day }), whole.closing != nil {
-        // Some banks count such entries in it, and others do not.
+        // Some banks include such entries in the balance, and others do not.
         whole.notes.append(
           "its balance is that of \(day), before its last entry, and is not compared.")
         whole.isClosingOfOtherDay = true
       }
-      // DTEND is no part of the period, but many banks write the last day.
+      // DTEND is not part of the period, but many banks write the last day.
       if whole.through == nil || whole.through == day + 1 { whole.through = day }
     }
     if let lines = whole.omitted[.investment] {
@@ -189,7 +189,7 @@ struct OFXReader {
         "its investment transactions are not read: \(lines.count), the first in line \(lines[0]).")
     }
     if exchange(&hasPositiveDebit, with: false), files.options.signs != .amount {
-      // Where no amount is negative, the bank may have left out all signs.
+      // Where no amount is negative, the bank may have omitted all signs.
       let text: String =
         "an entry of the type DEBIT has a positive amount, and is read as a credit."
       if whole.entries.contains(where: \.amount.isNegative) {

@@ -13,35 +13,36 @@ package struct ReadStatement: Sendable {
   }
 
   package let format: Format
-  /// The name of its file, and the line on which it begins.
+  /// The name of the statement's file, and the line on which it begins.
   package var file = ""
   package let line: Int
   package var account: String?
   package var currency: String?
-  /// The bank counts the statements of an account.
+  /// The bank's running number of the statement.
   package var number: Int?
-  /// Of camt: its id, and its page if it has several. A page may lack the balances.
+  /// For camt, the statement's id, and its page if it has several. A page may lack the balances.
   package var id = ""
   package var page: Int?
   /// Whether the bank says that a further page follows.
   package var isContinued = false
   package var opening: BankAmount?
   package var closing: BankAmount?
-  /// Whether ``closing`` is the balance of another day than its last, so that it cannot be
-  /// compared.
+  /// Whether ``closing`` is the balance of another day than the statement's last, so that it cannot
+  /// be compared.
   package var isClosingOfOtherDay = false
-  /// Its first and its last day. Invariant: they include the days of the booked entries.
+  /// The statement's first and its last day. Invariant: they include the days of the booked
+  /// entries.
   package var from: Day?
   package var through: Day?
-  /// In the order of the bank's books.
+  /// The entries, in the order in which the bank has booked them.
   package var entries: [BankEntry] = []
-  /// Where it contradicts itself, other than in its balances.
+  /// The statement's inconsistencies, apart from those of its balances.
   package var faults: [String] = []
-  /// What else a person should know of it.
+  /// Further remarks about the statement, for the user.
   package var notes: [String] = []
   /// The lines of the rows that are no entries.
   package private(set) var omitted: [Omission: [Int]] = [:]
-  /// Whether syncpay has written it, so that it has the signs of the ledger's account.
+  /// Whether syncpay has written the statement, so that it has the signs of the ledger's account.
   package var isOwn = false
 
   package init(_ format: Format, line: Int) { (self.format, self.line) = (format, line) }
@@ -50,13 +51,14 @@ package struct ReadStatement: Sendable {
     entries.reduce(.zero) { $1.isBooked ? $0 + $1.amount : $0 }
   }
 
-  /// Nil if a balance is missing.
+  /// Whether the entries lead from the opening to the closing balance, or nil if a balance is
+  /// missing.
   package var addsUp: Bool? {
     guard let opening, let closing else { return nil }
     return opening + bookedSum == closing
   }
 
-  /// Notes a fault unless it has as many entries as it states.
+  /// Notes a fault unless the statement has as many entries as it states.
   mutating func check(count stated: Int?, of kind: String, where isCounted: (BankEntry) -> Bool) {
     let count = entries.count(where: isCounted)
     if let stated, stated != count {
@@ -68,7 +70,7 @@ package struct ReadStatement: Sendable {
     omitted[reason, default: []].append(line)
   }
 
-  /// Where it is, for messages.
+  /// The statement's file and line, for messages.
   package var place: String { "\(file), line \(line)" }
 }
 
@@ -76,28 +78,28 @@ package struct ReadStatement: Sendable {
 package enum Omission: String, CaseIterable, Sendable {
   case balance, total, pending, investment
   case noAmount = "no_amount"
-  /// The user has said so.
+  /// The user chose to skip the row.
   case stated = "skipped"
   case otherAccount = "other_account"
   case otherPeriod = "other_period"
   /// Another statement has the same entry.
   case repeated
-  /// A notification has it, and the statement of its day does not.
+  /// A notification has the entry, but the statement of its day does not.
   case announced
 }
 
 /// One line of a statement.
 package struct BankEntry: Sendable {
   package let line: Int
-  /// The day on which the bank has booked it.
+  /// The day on which the bank has booked the entry.
   package var date = Day.first
   package var valueDate: Day?
   package var amount = BankAmount.zero
-  /// Nil if it is the account's. ``accountAmount`` is then the amount in that, if the bank gives
-  /// it.
+  /// The entry's currency, or nil if it is the account's. For another currency, ``accountAmount``
+  /// has the converted amount if the bank states it.
   package var currency: String?
   package var accountAmount: BankAmount?
-  /// False if it is pending, or only announced.
+  /// `isBooked` is false if the entry is pending, or only announced.
   package var isBooked = true
   /// The bank's own id. Many banks repeat it.
   package var bankReference = ""
@@ -106,10 +108,11 @@ package struct BankEntry: Sendable {
   package var parts: [BankDetails] = []
   /// The number of the payments of a batch, if the bank states it.
   package var partCount: Int?
-  /// Whether a CSV file lists it as booked, but gives it no balance although all older rows have
-  /// one.
+  /// Whether a CSV file lists the entry as booked, but gives it no balance although all older rows
+  /// have one.
   package var mayBePending: Bool = false
-  /// The position of its CSV file among those that were read, if nothing confirms the file's signs.
+  /// The position of the entry's CSV file among those that were read, if nothing confirms the
+  /// file's signs.
   package var unconfirmedFile: Int?
 
   package init(line: Int) { self.line = line }
@@ -117,17 +120,17 @@ package struct BankEntry: Sendable {
 
 /// What identifies an entry, or one payment of a batch.
 package struct BankDetails: Sendable {
-  /// Most texts, and most references, that are kept.
+  /// The maximum number of texts, and most references, that are kept.
   private static let countMax = 24
 
-  /// The payer's id of the payment; empty if there is none.
+  /// The payer's id of the payment, or empty if there is none.
   package private(set) var endToEndID = ""
   /// Other ids that the payer has given: of the batch, the instruction, the invoice, the cheque.
   package private(set) var references: [String] = []
   /// The other party's name, and the number of its account.
   package private(set) var party: [String] = []
   package private(set) var texts: [String] = []
-  /// Of a part, signed.
+  /// The signed amount, if this is one payment of a batch.
   package var amount: BankAmount?
 
   package init() {}
@@ -140,7 +143,7 @@ package struct BankDetails: Sendable {
   package mutating func add(party bytes: [UInt8]) { Self.add(Self.text(bytes), to: &party) }
   package mutating func add(text bytes: [UInt8]) { Self.add(Self.text(bytes), to: &texts) }
 
-  /// Takes the details of an entry's only payment. They come first.
+  /// Merges the details of an entry's only payment, which take precedence.
   mutating func add(_ only: BankDetails) {
     (endToEndID, party) = (only.endToEndID, only.party)
     references = only.references + references.filter { !only.references.contains($0) }
@@ -156,7 +159,7 @@ package struct BankDetails: Sendable {
     return text.isEmpty ? nil : text
   }
 
-  /// Nil for the words by which banks say that there is no id.
+  /// Returns an id, or nil for the placeholders with which banks say that there is none.
   static func id(_ bytes: [UInt8]) -> String? {
     guard bytes.count <= 16, !bytes.contains(where: \.isDigit) else { return text(bytes) }
     let letters = bytes.map { $0 & 0xdf }.filter { $0 &- 0x41 < 26 }.text
@@ -166,16 +169,16 @@ package struct BankDetails: Sendable {
 }
 
 extension [UInt8] {
-  /// As UTF-8. Other bytes are read as Windows-1252.
+  /// The text as UTF-8. Invalid UTF-8 is read as Windows-1252.
   private var converted: [UInt8] {
     guard reduce(0, |) >= 0x80, String(validating: self, as: UTF8.self) == nil else { return self }
     return Converter(from: "windows-1252")?.convert(self) ?? self
   }
 
-  /// As UTF-8, without white space at both ends.
+  /// The text as UTF-8, without leading or trailing white space.
   var bankValue: [UInt8] { Cell(bytes: converted).trimmed }
 
-  /// The text in one line, with single spaces.
+  /// Returns the text in one line, with single spaces.
   func bankText(byteCountMax: Int = 1024) -> String {
     let bytes = converted
     var plain: [UInt8] = []

@@ -4,9 +4,9 @@ import PlainText
 
 /// Reads the statements of files, whose formats it recognizes by their contents.
 package struct StatementFiles {
-  /// Most statements, entries and parts of batches in all files together.
+  /// The maximum number of statements, entries and parts of batches in all files together.
   package static let countMax = 2_000_000
-  /// So many bytes at the beginning of a file show its format.
+  /// This many bytes at the beginning of a file show its format.
   private static let headByteCount = 8192
 
   package private(set) var statements: [ReadStatement] = []
@@ -23,7 +23,7 @@ package struct StatementFiles {
     (self.options, self.countMax) = (options, countMax)
   }
 
-  /// Adds the statements of a file, which may be read twice. It must have one.
+  /// Reads a file, possibly twice, and adds its statements. Throws if it has none.
   package mutating func read(_ input: FileInput, named name: String) throws(FileFault) {
     let earlier = (statements: statements.count, count: count)
     self.name = name
@@ -40,7 +40,7 @@ package struct StatementFiles {
       do {
         try CamtReader.read(try TextSource(input, encoding: options.encoding), into: &self)
       } catch let fault {
-        // An editor has saved it in its own encoding, and has left the declaration.
+        // An editor has saved the file in another encoding without updating the declaration.
         guard options.encoding == nil, fault.mayHaveOtherEncoding else { throw fault }
         statements.removeLast(statements.count - earlier.statements)
         count = earlier.count
@@ -58,7 +58,7 @@ package struct StatementFiles {
     if statements.count == earlier.statements { throw FileFault("the file has no statement.") }
   }
 
-  /// Counts one more thing that is kept in memory.
+  /// Counts one more statement, entry or batch part against ``countMax``.
   mutating func count(line: Int) throws(FileFault) {
     count += 1
     guard count > countMax else { return }
@@ -80,7 +80,7 @@ package struct StatementFiles {
 }
 
 extension Day {
-  /// Nil if there is no such day from ``first`` to ``last``.
+  /// Creates a day, or returns nil if the date is invalid or outside ``first`` to ``last``.
   init?(year: Int, month: Int, day: Int) {
     guard let number = CivilDate(year: year, month: month, day: day)?.daysSince1970,
       (0...Day.last.number).contains(number)
@@ -103,7 +103,7 @@ extension Day {
 }
 
 extension Collection<UInt8> {
-  /// The value of up to 18 digits; nil for other text.
+  /// The value of up to 18 digits, or nil for other text.
   var wholeNumber: Int? {
     guard (1...18).contains(count), allSatisfy(\.isDigit) else { return nil }
     return reduce(0) { $0 * 10 + Int($1 - 0x30) }

@@ -1,31 +1,32 @@
 package import LedgerRecords
 
-/// What a file asks for, as far as it has been read.
+/// A summary of the payments in a file, as far as it has been read.
 package struct FileSurvey: Sendable {
   /// The payments in one currency.
   package struct Total: Equatable, Sendable {
-    /// Their number.
+    /// The number of payments.
     package var count = 0
-    /// Their sum.
+    /// The sum of the payments.
     package var minorUnits: Int128 = 0
   }
 
-  /// Number of rows.
+  /// The number of rows.
   package var rowCount = 0
-  /// The rows that can be paid, without those that repeat an earlier one.
+  /// The totals of the rows that can be paid, excluding repeated rows.
   package var totals: [Currency: Total] = [:]
-  /// Number of rows that every node refuses.
+  /// The number of rows that every node refuses.
   package var refusedCount = 0
-  /// Whether one of them has a currency that is not known.
+  /// Whether a refused row has an unknown currency.
   package var hasUnknownCurrency = false
-  /// The first of these rows, each with the reason.
+  /// The first refused rows, each with the reason.
   package var firstRefused: [(line: Int, reason: String)] = []
   /// The rows that equal an earlier one, with the same id.
   package var repeated: RowSet = RowSet()
   package var repeatedCount: Int { repeated.count }
-  /// Number of rows without a value date.
+  /// The number of rows without a value date.
   package var undatedCount: Int = 0
-  /// The greatest number in ids of the form `PREFIX-number` that the file has; 0 if there is none.
+  /// The greatest number in ids of the form `PREFIX-number` that the file has, or 0 if there is
+  /// none.
   package var greatestIDNumber = 0
   /// Whether a spreadsheet would take a text for a formula.
   package var hasFormulas = false

@@ -6,11 +6,11 @@ import SegmentLog
 /// The first keys are held in memory. Others are divided by their hash into parts in a temporary
 /// file, and each part is searched at the end.
 struct Repeats {
-  /// One occurrence. The hashes have 64 bits and a random seed.
+  /// One occurrence of a key. The hashes have 64 bits and a random seed.
   struct Mention: BitwiseCopyable {
     var minorUnits: Int128
     var key: Int
-    /// The hash of what must be equal if the key is.
+    /// The hash of the contents, which must be equal for equal keys.
     var content: Int
     var line: Int
     /// The position of its row in the file.
@@ -37,19 +37,20 @@ struct Repeats {
   private static let pieceByteCount = 8 << 10
 
   private let heldCountMax: Int
-  /// Creates the temporary file; nil if keys beyond those in memory are forgotten.
+  /// Creates the temporary file, or nil if keys beyond those in memory are forgotten.
   private let scratch: (() -> (any LogFile)?)?
   private lazy var file = scratch?()
   private var fileByteCount = 0
   private var held: Firsts = [:]
-  /// For each part: its pieces in the file, and the bytes after these.
+  /// For each partition: its ranges in the temporary file, and the bytes that are not written yet.
   private var parts = [(pieces: [Range<Int>], rest: [UInt8])](repeating: ([], []), count: partCount)
 
   init(heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     (self.heldCountMax, self.scratch) = (heldCountMax, scratch)
   }
 
-  /// Returns the repetition if it is found at once. ``finish(_:)`` finds the others.
+  /// Records a key, and returns a repeat if the earlier occurrence is in memory. ``finish(_:)``
+  /// finds the others.
   mutating func note(_ mention: Mention, text: [UInt8]) throws(FileFault) -> Repeat? {
     guard held.count >= heldCountMax, held[mention.key] == nil else {
       return Self.note(mention, text: text, in: &held)

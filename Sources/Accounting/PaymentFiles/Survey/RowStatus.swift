@@ -9,9 +9,10 @@ struct RowStatus {
     void voided reverted reversed returned bounced expired aborted fehlgeschlagen abgelehnt \
     rjct canc storniert échoué refusé annulé fallido rechazado
     """)
-  /// Besides the words by which banks say that an entry is booked.
+  /// Statuses that mean "paid", in addition to the words with which banks mark booked entries.
   private static let paid: Set<String> = BankWords.set("applied approved accepted confirmed sent")
-  /// Such a payment is due in a file of payouts, but it has moved no money in a history.
+  /// Statuses of payments that are still due. They are paid in a file of payouts, but have moved no
+  /// money in an imported history.
   private static let due: Set<String> = BankWords.set(
     """
     new open offen ready due unpaid pending queued created scheduled processing authorized \
@@ -24,7 +25,7 @@ struct RowStatus {
   private var first: [UInt8]?
   private var isMixed: Bool = false
 
-  /// Whether a status says that a row must not move money.
+  /// Returns whether a status says that a row must not move money.
   static func isUnpaid(_ text: [UInt8], inHistory: Bool) -> Bool {
     BankWords.words(text).contains { failures.contains($0) || inHistory && due.contains($0) }
   }

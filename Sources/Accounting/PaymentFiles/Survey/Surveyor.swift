@@ -14,8 +14,8 @@ struct Surveyor {
   private var ids: Repeats
   private var names: Repeats
   private var warningCounts: [Warning: Int] = [:]
-  /// The first line whose currency is empty, the first without that key, and the first with
-  /// another currency than the one that these get.
+  /// The first line with an empty currency, the first without a currency key, and the first whose
+  /// currency differs from the default.
   private var currencies: (empty: Int?, absent: Int?, other: (line: Int, code: String)?)
   private var previous: PaymentDraft?
   private var isExported = false
@@ -24,7 +24,7 @@ struct Surveyor {
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
-    // The ids that the prefix gives are texts of the file too.
+    // Generated ids are written to the copy of the file, so they are checked too.
     survey.hasFormulas = Escaping.isFormula(Array((options.idPrefix ?? "").utf8))
     ids = Repeats(heldCountMax: heldCountMax, scratch: scratch)
     names = Repeats(heldCountMax: heldCountMax, scratch: scratch)
@@ -171,7 +171,8 @@ struct Surveyor {
     let content = Self.hash(name)
     var key = content
     if name.contains(where: { $0 >= 0x80 }) {
-      // Strings are equal if they are canonically equivalent, and some are to one of ASCII.
+      // Swift strings are equal if they are canonically equivalent, and some non-ASCII strings are
+      // equivalent to ASCII ones.
       let spaced = name.text.unicodeScalars.map {
         $0.properties.isWhitespace ? " " : Self.asciiTwins[$0] ?? $0
       }
@@ -190,7 +191,7 @@ struct Surveyor {
       "line \(found.later.line): \(found.text.shown)\(points.isEmpty ? "" : " (with \(points))")"
       + " looks like a name in line \(found.firstLine), but is another account: they differ in"
       + " Unicode normalization, or in the kind of a space."
-    // The ledger of an export has both accounts.
+    // In an export, both spellings are existing accounts.
     guard !isExported else { return warn(.similarName, text) }
     throw FileFault(text + " Write both alike, or say --allow-similar-names.")
   }
@@ -232,7 +233,7 @@ struct Surveyor {
       .defaultCurrency, "line \(absent) has no currency, so it is USD; line \(line) has \(code).")
   }
 
-  /// After the last row, also of a pipe.
+  /// Runs the checks that need the last row of a file or pipe.
   mutating func checkEnd() throws(FileFault) {
     if let warning = try exchange(&totalRows, with: TotalRows()).finish(survey.totals) {
       survey.warnings.append(warning)

@@ -11,7 +11,7 @@ struct TotalRows {
     ergebnis gesamtergebnis eindtotaal subtotaal totaalbedrag итог загалом samtals \
     合計 合计 总计 總計 小計 小计 計 합계 총계 รวม المجموع الإجمالي الاجمالي جمع סהכ कुल
     """.split(separator: " "))
-  /// What stands beside such a word.
+  /// Words that may accompany a word for a total.
   private static let fillers = Set(
     """
     grand sub sous net gross amount general général geral genel complessivo i iš cộng all ttc ht \
@@ -22,12 +22,13 @@ struct TotalRows {
     let line: Int
     let draft: PaymentDraft
     let filledCount: Int
-    /// The rows above it in its currency.
+    /// The total of the earlier rows in the same currency.
     let above: FileSurvey.Total
-    /// The sum of the rows above it that are not allowed.
+    /// The sum of the earlier rows that are invalid.
     let refused: Double
 
-    /// Whether its amount is that sum, but for rounding, with or without the rows not allowed.
+    /// Returns whether the row's amount equals the sum of the earlier rows apart from rounding,
+    /// with or without the invalid ones.
     func isNear(_ total: FileSurvey.Total) -> Bool {
       let scale = (0..<draft.currency.exponent).reduce(1.0) { value, _ in value * 10 }
       let difference = Double(draft.amountMinorUnits - total.minorUnits)
@@ -48,8 +49,8 @@ struct TotalRows {
     if let value = Double(amount), value.isFinite { refused += value }
   }
 
-  /// Takes a payment. `above`: those before it in its currency. `mayBeTotal`: it lacks something
-  /// that only a payment has.
+  /// Checks the next payment. `above` is the total of the earlier ones in its currency, and
+  /// `mayBeTotal` says that the row lacks something that only a real payment has.
   mutating func take(
     _ draft: PaymentDraft, _ written: FileRow, above: FileSurvey.Total, mayBeTotal: Bool
   ) throws(FileFault) {
@@ -66,7 +67,7 @@ struct TotalRows {
     throw Self.fault(row, "gets the sum of the rows above")
   }
 
-  /// After the last row. Returns a warning, if there is reason for one.
+  /// Returns a warning if the last row may be a total. Call it after that row.
   func finish(_ totals: [Currency: FileSurvey.Total]) throws(FileFault) -> String? {
     guard let first, let last, totals.values.reduce(0, { $0 + $1.count }) > 1 else { return nil }
     var below = totals[first.draft.currency] ?? .init()
@@ -99,7 +100,7 @@ struct TotalRows {
     draft.receiver.text.lowercased().filter { !"\"״".contains($0) }.split { !$0.isLetter }
   }
 
-  /// Whether the receiver has a word for a sum, also as a part of a longer one.
+  /// Returns whether the receiver has a word for a sum, also as a part of a longer one.
   private static func hasWord(_ draft: PaymentDraft) -> Bool {
     let roots = ["total", "totaal", "sum", "gesamt", "ergebnis", "итог", "payable"]
     return tokens(draft).contains { token in
@@ -107,7 +108,7 @@ struct TotalRows {
     }
   }
 
-  /// Whether the receiver is nothing but a word for a sum.
+  /// Returns whether the receiver is nothing but a word for a sum.
   private static func isWord(_ draft: PaymentDraft) -> Bool {
     let rest = tokens(draft).filter {
       !fillers.contains($0) && $0 != draft.currency.code.lowercased()

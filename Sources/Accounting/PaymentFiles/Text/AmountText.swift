@@ -1,10 +1,10 @@
 import LedgerRecords
 
-/// What stands between the units and the decimals of an amount.
+/// The decimal separator of amounts.
 package enum DecimalMark: String, CaseIterable, Sendable {
-  /// `1,250.50`.
+  /// A decimal point, as in `1,250.50`.
   case point
-  /// `1.250,50`.
+  /// A decimal comma, as in `1.250,50`.
   case comma
 
   var byte: UInt8 { UInt8(ascii: self == .point ? "." : ",") }
@@ -13,12 +13,12 @@ package enum DecimalMark: String, CaseIterable, Sendable {
 /// An amount as people write it: with groups of thousands, either decimal mark, and a symbol.
 package struct AmountText {
   private let written: [UInt8]
-  /// The currency's symbol or code; empty if there is none.
+  /// The currency's symbol or code, or empty if there is none.
   let symbol: String
-  /// The amount as a JSON number under each mark; nil if it cannot be read so.
+  /// The amount as a JSON number under each mark, or nil if it cannot be read so.
   private let readings: (point: [UInt8]?, comma: [UInt8]?)
 
-  /// Nil if the text is no amount under either mark.
+  /// Parses an amount, or returns nil if it is invalid with either decimal mark.
   package init?(_ written: [UInt8]) {
     let text = written.allSatisfy { $0 < 0x80 } ? written : Self.plain(written)
     guard var first = text.firstIndex(where: \.isDigit), let last = text.lastIndex(where: \.isDigit)
@@ -53,7 +53,7 @@ package struct AmountText {
     (self.written, symbol) = (written, around.text)
   }
 
-  /// An amount without the word that is its currency's code, if that has digits: `2.5 ERC20`.
+  /// Removes the currency code from an amount if the code contains digits, as in `2.5 ERC20`.
   static func text(_ written: [UInt8], without code: String) -> [UInt8] {
     guard code.utf8.contains(where: \.isDigit) else { return written }
     let words = plain(written).split(separator: 0x20).filter { Array($0).text.uppercased() != code }
@@ -69,7 +69,7 @@ package struct AmountText {
     return Array(words[0]).text
   }
 
-  /// The text with typographic spaces, apostrophes and minus signs as those of ASCII.
+  /// Returns the text with typographic spaces, apostrophes and minus signs as those of ASCII.
   private static func plain(_ text: [UInt8]) -> [UInt8] {
     text.text.unicodeScalars.flatMap { scalar -> [UInt8] in
       switch scalar {
@@ -103,7 +103,7 @@ package struct AmountText {
     return number + exponent
   }
 
-  /// Whether digits are in groups of three with one separator, or as in India: `1,25,000`.
+  /// Returns whether digits are in groups of three with one separator, or as in India: `1,25,000`.
   private static func isGrouped(_ whole: ArraySlice<UInt8>) -> Bool {
     guard let separator = whole.first(where: { !$0.isDigit }), ".,' ".utf8.contains(separator),
       whole.first != 0x30, whole.allSatisfy({ $0.isDigit || $0 == separator })
@@ -115,7 +115,7 @@ package struct AmountText {
     }
   }
 
-  /// Whether a text is a JSON number as it stands, and not ambiguous: `12`, or `12.50`.
+  /// Returns whether a text is a JSON number as it stands, and not ambiguous: `12`, or `12.50`.
   static func isPlain(_ text: [UInt8], mark: DecimalMark?) -> Bool {
     let whole = text.firstIndex { !$0.isDigit } ?? text.count
     guard whole > 0, whole == 1 || text[0] != 0x30 else { return false }
@@ -127,15 +127,13 @@ package struct AmountText {
   var isNegative: Bool { (readings.point ?? readings.comma)?.first == UInt8(ascii: "-") }
   var isZero: Bool { !written.contains { $0.isDigit && $0 != 0x30 } }
 
-  /// The only mark under which the amount can be read; nil if it can be under both.
+  /// The only mark under which the amount can be read, or nil if it can be under both.
   var mark: DecimalMark? { readings.point == nil ? .comma : readings.comma == nil ? .point : nil }
 
-  /// The amount as a JSON number, whose text is not ambiguous itself.
+  /// Returns the amount as an unambiguous JSON number.
   ///
-  /// - Parameters:
-  ///   - code: the currency of the payment, in capitals.
-  ///   - decimals: those of that currency, if it is none of ISO 4217.
-  ///   - mark: the decimal mark, if it is known.
+  /// `code` is the payment's currency in capitals, and `decimals` its number of decimals if it is a
+  /// custom one. `mark` is the decimal mark, if it is known.
   package func number(in code: String, decimals: Int? = nil, mark: DecimalMark?) throws(FileFault)
     -> [UInt8]
   {

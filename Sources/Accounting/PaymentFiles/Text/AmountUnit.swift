@@ -10,7 +10,7 @@ struct AmountUnit {
     "cent", "cents", "pence", "thousands", "millions", "minor", "000", "000s", "sats", "satoshi",
     "wei", "gwei",
   ]
-  /// Words that may stand where a unit does, and are none.
+  /// Words that can appear in the position of a unit without being one, such as "net".
   private static let qualifiers: Set<Substring> = Set(
     """
     amount amt net gross netto brutto total sum due paid pay payout payment incl excl vat tax mwst \
@@ -23,10 +23,12 @@ struct AmountUnit {
   let symbol: String?
   /// A word that stands where a currency does, and is no known one; in capitals.
   private(set) var unknownCode: String?
-  /// Whether that is not in capitals, and may as well describe the amounts: `Amount (salary)`.
+  /// Whether ``unknownCode`` was not in capitals, and so may just describe the amounts, as in
+  /// `Amount (salary)`.
   private(set) var isMereWord: Bool = false
 
-  /// Nil if the name says nothing of it. `currencies`: those that the ledger defines.
+  /// Parses a column name, or returns nil if it states no unit. `currencies` are the ledger's
+  /// custom currencies.
   init?(_ name: String, currencies: CurrencyList = CurrencyList()) {
     let (tokens, bracketed) = (Self.tokens(name), Self.tokens(name.drop { !"([".contains($0) }))
     let whole: [String] = name.prefix(200).split { !$0.isLetter && !$0.isNumber }.map(String.init)
@@ -94,7 +96,7 @@ struct AmountUnit {
     var tokens: [String] = [""]
     for character in name.prefix(200) {
       let isPart: Bool = character.isLetter || character.isNumber || character.isCurrencySymbol
-      // `amountEUR`, `Amount€`
+      // Split names like `amountEUR` and `Amount€`.
       let isNew = tokens[tokens.count - 1].last?.isLowercase == true && !character.isLowercase
       if !isPart || isNew { tokens.append("") }
       if isPart { tokens[tokens.count - 1].append(character) }

@@ -8,10 +8,10 @@ final class Converter {
   private let descriptor: iconv_t
   /// The beginning of a character that the last piece did not end.
   private var rest: [UInt8] = []
-  /// Bytes that are skipped at a fault.
+  /// The number of bytes to skip after an invalid character.
   private let unitByteCount: Int
 
-  /// Nil if the encoding is not known.
+  /// Returns nil if the encoding is not known.
   init?(from encoding: String) {
     // After a slash iconv takes options, which would replace or drop characters.
     guard encoding.contains(where: \.isLetter), !encoding.utf8.contains(UInt8(ascii: "/")) else {

@@ -13,7 +13,8 @@ enum CurrencySymbols {
     "RP": "IDR", "RM": "MYR", "KSH": "KES", "S/": "PEN", "KD": "KWD", "BD": "BHD",
   ]
 
-  /// Whether a text is a currency's code, or one of its symbols, perhaps with a point after it.
+  /// Returns whether a text is a currency's code, or one of its symbols, perhaps with a point after
+  /// it.
   static func isSymbol(_ text: String, of code: String) -> Bool {
     let symbol = String(text.uppercased().dropLast(text.hasSuffix(".") ? 1 : 0))
     return symbol == code || currencies[symbol]?.split(separator: " ").contains(code[...]) == true

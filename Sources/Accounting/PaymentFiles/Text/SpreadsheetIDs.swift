@@ -1,7 +1,8 @@
 /// What spreadsheets do to ids that look like numbers or dates. A payment whose id has changed is
 /// made again.
 package enum SpreadsheetIDs {
-  /// In English, German, French, Spanish, Italian, Portuguese and Dutch, as far as ids can be.
+  /// The names of the months in English, German, French, Spanish, Italian, Portuguese and Dutch, in
+  /// ASCII as ids are.
   private static let months = """
     january february march april may june july august september october november december januar \
     februar maerz mrz mai juni juli oktober dezember janvier fevrier mars avril juin juillet aout \
@@ -14,7 +15,7 @@ package enum SpreadsheetIDs {
   private static let monthWords = Set(
     months.flatMap { [$0, Array($0.prefix(3)), Array($0.prefix(4))] })
 
-  /// A month's name, or its first three or four letters.
+  /// Returns whether a text is a month's name, or its first three or four letters.
   private static func isMonth(_ word: ArraySlice<UInt8>) -> Bool {
     guard (3...10).contains(word.count) else { return false }
     return monthWords.contains(word.map { $0 | 0x20 })
@@ -28,7 +29,7 @@ package enum SpreadsheetIDs {
     id.split(omittingEmptySubsequences: false) { $0 == 0x2d || $0 == 0x2e || $0 == 0x2f }
   }
 
-  /// Whether a text is a long number that a spreadsheet has shortened: `1.23457E+17`.
+  /// Returns whether a text is a long number that a spreadsheet has shortened: `1.23457E+17`.
   static func isScientific(_ text: [UInt8]) -> Bool {
     guard text.first?.isDigit == true,
       let mark = text.firstIndex(where: { $0 | 0x20 == UInt8(ascii: "e") })
@@ -41,7 +42,8 @@ package enum SpreadsheetIDs {
       && (hasDecimals || (mantissa.isEmpty && isSigned))
   }
 
-  /// What a spreadsheet has made of an id, if it has such a form; nil otherwise.
+  /// Describes how a spreadsheet has apparently converted an id, or returns nil if the id looks
+  /// intact.
   static func damage(of id: [UInt8]) -> String? {
     guard id.first?.isDigit == true else { return nil }
     if isScientific(id) { return "a number in scientific notation" }
@@ -55,7 +57,7 @@ package enum SpreadsheetIDs {
     return isDate ? "a date" : nil
   }
 
-  /// Whether a spreadsheet would save an id in another form: `000417`, 16 digits, `dec-2`.
+  /// Returns whether a spreadsheet would save an id in another form: `000417`, 16 digits, `dec-2`.
   static func isFragile(_ id: [UInt8]) -> Bool {
     guard id.count > 1, id.last?.isDigit == true else { return false }
     if id.allSatisfy(\.isDigit) { return id.first == 0x30 || id.count > 15 }
@@ -70,6 +72,7 @@ package enum SpreadsheetIDs {
       && parts.dropLast().allSatisfy { isNumber($0, 1...4) || isMonth($0) }
   }
 
-  /// Whether the ids `PREFIX-2`, `PREFIX-3` and so on are dates or numbers to a spreadsheet.
+  /// Returns whether the ids `PREFIX-2`, `PREFIX-3` and so on are dates or numbers to a
+  /// spreadsheet.
   package static func isFragile(prefix: String) -> Bool { isFragile(Array("\(prefix)-2".utf8)) }
 }

@@ -2,7 +2,8 @@ import PlainText
 
 /// The text of a file as UTF-8, by byte or by line. A line ends with LF, CR LF, CR CR LF or CR.
 struct TextSource {
-  /// Most bytes of a row, so that a missing quote does not make the rest of the file one cell.
+  /// The maximum number of bytes in a row, so that a missing quote does not make the rest of the
+  /// file one cell.
   static let rowByteCountMax = 64 << 10
 
   private let input: FileInput
@@ -12,11 +13,12 @@ struct TextSource {
   private var isAtEnd = false
   /// Whether an option named the encoding, and all bytes so far were ASCII.
   private var isUnconfirmed = false
-  /// Whether the file itself named the encoding. An editor leaves that when it saves UTF-8.
+  /// Whether the file itself declared the encoding. An editor keeps that declaration even when it
+  /// saves as UTF-8.
   private var isDeclared = false
-  /// Whether the last line that was returned had its end.
+  /// Whether the last returned line had a line ending.
   private(set) var wasLineEnded = true
-  /// Number of bytes that were read from the input.
+  /// The number of bytes that were read from the input.
   private(set) var byteCount = 0
   /// The name of the encoding.
   private(set) var encoding = SavedText.Encoding.utf8.rawValue
@@ -58,8 +60,8 @@ struct TextSource {
     if isAtEnd { try append([]) }
   }
 
-  /// The encoding in a declaration of XML, unless it is one of Unicode. Reads as much as that
-  /// takes.
+  /// Returns the encoding in a declaration of XML, unless it is one of Unicode. Reads as much as
+  /// that takes.
   private mutating func declaredEncoding(_ start: inout [UInt8]) throws(FileFault) -> String? {
     func isOpen(_ text: ArraySlice<UInt8>) -> Bool {
       text.first ?? 0x3c == 0x3c && !text.contains(0x3e)
@@ -102,7 +104,7 @@ struct TextSource {
     buffer += converter?.convert(piece) ?? piece
   }
 
-  /// A byte that is not removed: the next one, or a later one. Nil at the end.
+  /// Returns a byte that is not removed: the next one, or a later one. Nil at the end.
   mutating func peek(_ ahead: Int = 0) throws(FileFault) -> UInt8? {
     while position + ahead >= buffer.count {
       guard !isAtEnd else { return nil }
@@ -125,7 +127,8 @@ struct TextSource {
     return 0x0a
   }
 
-  /// Removes and returns the next bytes as they are; none at the end. ``line`` does not count them.
+  /// Removes and returns the next bytes as they are, or none at the end. ``line`` does not count
+  /// them.
   mutating func nextPiece() throws(FileFault) -> [UInt8] {
     _ = try peek()
     defer { position = buffer.count }
@@ -150,7 +153,7 @@ struct TextSource {
     return text.starts(with: [0xef, 0xbb, 0xbf]) ? Array(text.dropFirst(3)) : text
   }
 
-  /// The first bytes that are not white space. Nothing is removed.
+  /// Returns the first bytes that are not white space. Nothing is removed.
   mutating func firstSigns(_ count: Int) throws(FileFault) -> [UInt8] {
     var signs: [UInt8] = []
     for ahead in 0..<Self.rowByteCountMax where signs.count < count {
@@ -160,7 +163,7 @@ struct TextSource {
     return signs
   }
 
-  /// The fault of a line with bytes that are not text.
+  /// Returns the error for a line that is invalid in the file's encoding.
   func invalid(line: Int) -> FileFault {
     FileFault(
       line: line,
@@ -179,6 +182,6 @@ extension UInt8 {
 extension [UInt8] {
   var text: String { String(decoding: self, as: UTF8.self) }
 
-  /// The text as a message has it: in quotes, and not very long.
+  /// The text for an error message: quoted, and shortened if it is long.
   var shown: String { "'" + Array(prefix(120)).text + (count > 120 ? "…'" : "'") }
 }

@@ -11,8 +11,8 @@ package enum DateOrder: String, CaseIterable, Sendable {
     self == .dmy ? [2, 1, 0] : self == .mdy ? [2, 0, 1] : [0, 1, 2]
   }
 
-  /// Whether people write such a text in this order: the day first before a point, and a short year
-  /// first only before a hyphen.
+  /// Returns whether people write such a text in this order: the day first before a point, and a
+  /// short year first only before a hyphen.
   func isUsual(for text: [UInt8]) -> Bool {
     let hasName = text.contains { $0 >= 0x41 }
     return switch self {
@@ -34,13 +34,13 @@ enum WrittenDate {
 
   static func isMonth(_ word: String) -> Bool { monthWords.contains(word) }
 
-  /// The earliest date that a text may mean, as 2026-01-02; nil if it is none.
+  /// Returns the earliest date that a text may mean, as 2026-01-02, or nil if it is none.
   static func earliest(_ text: [UInt8]) -> String? {
     guard let first = days(text).min(), (0..<100_000).contains(first) else { return nil }
     return Day(first).description
   }
 
-  /// The value date that a text means. `today`: nil if any day is near enough.
+  /// Parses a value date. If `today` is given, a date too far after it is refused.
   static func day(_ text: [UInt8], today: String?) throws(FileFault) -> Day {
     let day = if let plain = Day(text: text) { plain } else { try meant(by: text) }
     if let today = today.flatMap({ Day(text: $0.utf8) }), day > today + 366 {
@@ -50,12 +50,12 @@ enum WrittenDate {
     return day
   }
 
-  /// The day that a text means in an order; nil if there is none.
+  /// Returns the day that a text means in an order, or nil if there is none.
   static func day(_ text: [UInt8], _ order: DateOrder) -> Day? {
     days(text, order).first { (0...Day.last.number).contains($0) }.map { Day($0) }
   }
 
-  /// The order of a date such as 30/11/2026, in which only the size of the day shows it.
+  /// Returns the order of a date such as 30/11/2026, in which only the size of the day shows it.
   static func order(shownBy text: [UInt8]) -> DateOrder? {
     guard !text.prefix(3).allSatisfy(\.isDigit), case let date = withoutTime(text),
       DateOrder.mdy.isUsual(for: date)
@@ -64,7 +64,7 @@ enum WrittenDate {
     return possible.count == 1 ? possible[0] : nil
   }
 
-  /// Whether a text has the digits of a date, and at most the name of a month besides.
+  /// Returns whether a text has the digits of a date, and at most the name of a month besides.
   static func mayBeDay(_ text: [UInt8]) -> Bool {
     text.count(where: \.isDigit) >= 3 && withoutTime(text).count { $0 >= 0x41 } <= 9
       && text.prefix(11).contains(where: \.isDigit)
@@ -76,7 +76,7 @@ enum WrittenDate {
     return Array(date[..<(date.lastIndex { " Tt".utf8.contains($0) } ?? 0)])
   }
 
-  /// The one day that a text means. A time of day may follow it.
+  /// Returns the one day that a text means. A time of day may follow it.
   private static func meant(by text: [UInt8]) throws(FileFault) -> Day {
     let date = withoutTime(text)
     let parts = date.split { "-./, ".utf8.contains($0) }.map { Array($0).text.lowercased() }
@@ -101,8 +101,8 @@ enum WrittenDate {
     return Day(first)
   }
 
-  /// The three parts of a date without separators, such as 20251003 or 03oct25. Digits whose year
-  /// is short or comes last need an order.
+  /// Splits a date without separators, such as 20251003 or 03oct25. A date of digits only needs a
+  /// given order if its year has two digits or comes last.
   private static func parts(ofJoined text: String, _ order: DateOrder?) -> [String]? {
     let digits: Substring = text.prefix(while: \.isNumber)
     let month: Substring = text.dropFirst(digits.count).prefix(while: \.isLetter)
@@ -119,7 +119,7 @@ enum WrittenDate {
       .map(String.init)
   }
 
-  /// The days since 1970 that the beginning of a text may mean.
+  /// Returns the days since 1970 that the beginning of a text may mean.
   private static func days(_ text: [UInt8], _ order: DateOrder? = nil) -> [Int] {
     var parts = text.prefix(40).split { "-./, ".utf8.contains($0) }.prefix(3).map {
       Array($0).text.lowercased()

@@ -1,12 +1,13 @@
 /// The time of day after a date, as far as it decides the day.
 enum WrittenTime: Equatable {
-  /// There is none, or it names no zone.
+  /// The date has no time, or a time without a zone.
   case local
-  /// It is 24:00 without a zone, at which the next day begins.
+  /// The time is 24:00 without a zone, which is the start of the next day.
   case endOfDay
-  /// So many seconds after the written day began in UTC.
+  /// The time has a zone, and lies this many seconds after the written day began in UTC.
   case utc(second: Int)
-  /// Something follows it that is no offset. Abbreviations such as CST name several zones.
+  /// The time is followed by something other than an offset. Abbreviations such as CST are
+  /// ambiguous.
   case unknown
 
   /// Reads a text such as ` 23:30:00.5+00`, `T23:30Z` or ` 11:30 PM UTC-5`.
@@ -45,7 +46,7 @@ enum WrittenTime: Equatable {
     return seconds(parts).map { isWest ? -$0 : $0 }
   }
 
-  /// Hours, and possibly minutes and seconds.
+  /// Converts hours and optional minutes and seconds to seconds.
   private static func seconds(_ parts: [Int]) -> Int? {
     guard let hours = parts.first, hours <= 24, parts.dropFirst().allSatisfy({ $0 < 60 }) else {
       return nil

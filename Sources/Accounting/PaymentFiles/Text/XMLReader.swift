@@ -4,7 +4,7 @@ import HostLibraries
 package final class XMLReader {
   /// A part of a document.
   package enum Event {
-    /// `attributes`: names and values in turn.
+    /// A start tag. `attributes` alternates between names and values.
     case start(space: String, name: String, attributes: [String])
     case text([UInt8])
     case end
@@ -28,7 +28,8 @@ package final class XMLReader {
   private let free: @convention(c) (Parser) -> Void
   private var events: [(line: Int, event: Event)] = []
   private var hasDocumentType = false
-  /// Bytes since the last event: Expat keeps them, and older versions read them again each time.
+  /// The number of bytes since the last event. Expat buffers them, and older versions parse them
+  /// again for each chunk.
   private var silentByteCount = 0
 
   /// The last namespace. Most documents have one.
@@ -90,7 +91,7 @@ package final class XMLReader {
     add(.start(space: space.text, name: String(cString: name + start), attributes: attributes))
   }
 
-  /// What the next piece completes. An empty piece is the end.
+  /// Parses the next chunk, and returns the events that it completes. An empty chunk marks the end.
   package func read(_ piece: [UInt8]) throws(FileFault) -> [(line: Int, event: Event)] {
     let isValid = parse(parser, piece, Int32(piece.count), piece.isEmpty ? 1 : 0) == 1
     let line = Int(currentLine(parser))

@@ -5,7 +5,7 @@ import PlainText
 
 /// Why nothing can be compared.
 package struct ReconciliationError: Error, Equatable {
-  /// The cause, and the option that decides.
+  /// The cause, and the option that resolves it.
   package let message: String
 
   init(_ message: String) { self.message = message }
@@ -15,9 +15,9 @@ package struct ReconciliationError: Error, Equatable {
 struct BankItem {
   let entry: BankEntry
   let amount: Int128
-  /// Its name in reports and in decided matches. It begins with ``Day/digits``.
+  /// The entry's name in reports and in decided matches. It begins with ``Day/digits``.
   let id: String
-  /// The day of other entries of which it may be a copy.
+  /// The day of other entries that this one may duplicate.
   let mayRepeat: Day?
 
   var date: Day { entry.date }
@@ -28,29 +28,27 @@ package struct BankAccount {
   package let days: ClosedRange<Day>
   package let currency: Currency
   private(set) var items: [BankItem] = []
-  /// Minor units; nil if no statement has a balance.
+  /// The opening and closing balances in minor units, or nil if no statement has a balance.
   package private(set) var opening: Int128?
   private(set) var closing: Int128?
   private(set) var problems: [String]
   private(set) var notes: [String]
   /// The rows of the files that are not compared.
   private(set) var omitted: OmittedRows
-  /// See ``StatementSeries``.
+  /// Whether the statements are inconsistent; see ``StatementSeries``.
   let isContradictory, areInConflict: Bool
-  /// The days of the statements, other than notifications, and whether they have all of each.
+  /// For each day that a statement covers, excluding notifications, whether the statements have all
+  /// its entries.
   private var isWhole: [Day: Bool] = [:]
 
   func covers(_ day: Day) -> Bool { isWhole[day] != nil }
   func hasWholeDay(_ day: Day) -> Bool { isWhole[day] == true }
 
-  /// The statements of one account in one currency.
+  /// Selects the statements of one account in one currency from `all`.
   ///
-  /// - Parameters:
-  ///   - all: those of all files.
-  ///   - numbers: the bank's names of the account; if none, the files must have only one, or
-  ///     `name`.
-  ///   - name: the account's name in the ledger.
-  ///   - currency: nil if the files must have only one.
+  /// `numbers` are the account's numbers at the bank. If there are none, the files must have only
+  /// one account, or one that is called `name` as in the ledger. If `currency` is nil, the files
+  /// must have only one.
   package static func choose(
     among all: [ReadStatement], numbers: [String], name: String, currency: String?
   ) throws(ReconciliationError) -> [ReadStatement] {
@@ -86,8 +84,8 @@ package struct BankAccount {
     return chosen
   }
 
-  /// `from`, `through`: the ends of the period, if they are not those of the statements.
-  /// `otherCount`: the entries of other accounts and currencies in the same files.
+  /// Combines the statements. `from` and `through` override their period, and `otherCount` is the
+  /// number of entries of other accounts and currencies in the same files.
   package init(
     _ statements: [ReadStatement], in currency: Currency, from: Day?, through: Day?,
     otherCount: Int = 0
@@ -164,8 +162,9 @@ package struct BankAccount {
 }
 
 extension ReadStatement {
-  /// Without a later balance, and with the amounts of its entries in the account's currency. Some
-  /// banks only label an entry with another one: the statement then adds up as it is.
+  /// The statement as it is compared: without a balance from a later day, and with all amounts in
+  /// the account's currency. If it adds up unchanged, the bank has only labelled entries with
+  /// another currency.
   fileprivate var compared: ReadStatement {
     guard addsUp != true else { return self }
     var statement = self
@@ -182,7 +181,7 @@ extension ReadStatement {
 }
 
 extension Day {
-  /// As 20261130.
+  /// The day as eight digits, like 20261130.
   var digits: String { description.filter { $0 != "-" } }
 
   /// Reads the ``digits`` at the beginning of a text.

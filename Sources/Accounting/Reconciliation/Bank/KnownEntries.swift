@@ -1,32 +1,33 @@
 import LedgerRecords
 import PaymentFiles
 
-/// The entries of the statements so far, to find those that a further one has again. Banks repeat
-/// their references, and another download may have other ids, texts, days and batches.
+/// Remembers the entries of earlier statements, to detect duplicates in an overlapping one. Banks
+/// reuse their references, and another download may have other ids, texts, days and batches.
 struct KnownEntries {
-  /// What an entry of a further statement is.
+  /// How an entry of a new statement relates to the known entries.
   enum Finding: Equatable {
     case new
-    /// The known entry at this place is the same.
+    /// The entry duplicates the known entry at this index.
     case twin(Int)
-    /// It is a part of the known batch at this place.
+    /// The entry is part of the known batch at this index.
     case part(of: Int)
-    /// Its parts are known.
+    /// The entry is a batch whose parts are known.
     case batch
-    /// Nothing shows whether it repeats the known entries of this day.
+    /// The entry may or may not duplicate the known entries of this day.
     case doubtful(Day)
 
     var isKnown: Bool { if case .doubtful = self { false } else { self != .new } }
   }
 
-  /// Most days by which a download moves an entry: any, and one that keeps its reference.
+  /// The maximum number of days by which an entry's date differs between downloads: in general, and
+  /// if its reference is the same.
   private static let reach: (any: Int, sameReference: Int) = (5, 25)
 
   private struct Known {
     let dated: Dated
     let entry: BankEntry
     let format: ReadStatement.Format
-    /// Whether its statement has all entries of its day.
+    /// Whether the entry's statement has all entries of that day.
     let isOfWholeDay: Bool
   }
 
@@ -55,7 +56,8 @@ struct KnownEntries {
         isOfWholeDay: statement.hasWholeDay(entry.date)))
   }
 
-  /// `shared`: by the balances, the sum of the entries that are known; nil if they do not say.
+  /// Classifies the entries of a new statement. `shared` is the sum of its already known entries
+  /// according to the balances, or nil if they do not show it.
   func findings(for booked: [BankEntry], in statement: ReadStatement, shared: BankAmount?)
     -> [Finding]
   {
@@ -112,7 +114,8 @@ struct KnownEntries {
     }
   }
 
-  /// `countMax`: of each day, so that many small statements do not take quadratic time.
+  /// Returns the known entries that are not paired yet, at most `countMax` per day, so that many
+  /// small statements do not take quadratic time.
   private func unused(near open: [Dated], _ used: Set<Int>, countMax: Int) -> [Dated] {
     let reach: ClosedRange<Int> = -Self.reach.any...Self.reach.any
     let days: Set<Day> = Set(Set(open.map(\.day)).flatMap { day in reach.map { day + $0 } })
@@ -120,7 +123,7 @@ struct KnownEntries {
       .filter { !used.contains($0) }.map { all[$0].dated }
   }
 
-  /// What a pair is if no balance decides; nil if its entries differ.
+  /// Classifies a pair without the help of balances, or returns nil if its entries differ.
   private func judged(_ pair: Pair, _ booked: [BankEntry], _ statement: ReadStatement) -> Pair? {
     let (own, known) = (booked[pair.own[0].place], all[pair.known[0].place])
     let isSingle: Bool = pair.own.count + pair.known.count == 2
@@ -156,7 +159,7 @@ struct KnownEntries {
       if let chosen = unsure.map(\.sum).onlySubset(adding: rest) {
         (sure, unsure, isConfirmed) = (sure + chosen.map { unsure[$0] }, [], true)
       } else if shared == 0, !isOverlap {
-        // It goes on where the others end, and equal entries are different ones.
+        // This statement starts where the others end, so equal entries are not duplicates.
         (sure, unsure, isConfirmed) = ([], [], true)
       }
     }
@@ -192,10 +195,11 @@ extension BankEntry {
 }
 
 extension ReadStatement {
-  /// Whether it has all entries of a day. A download may begin and end within one.
+  /// Returns whether the statement has all entries of a day. A download may begin and end within
+  /// one.
   func hasWholeDay(_ day: Day) -> Bool {
     guard !isInterim, let from, let through else { return false }
-    // BAI2 without a closing balance may report a part of the present day.
+    // BAI2 without a closing balance may report a part of the current day.
     return format == .csv || format == .bai2 && closing == nil
       ? from < day && day < through : from <= day && day <= through
   }

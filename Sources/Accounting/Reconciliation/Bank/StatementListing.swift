@@ -3,7 +3,7 @@ import LedgerRecords
 package import PaymentFiles
 import PlainText
 
-/// What was read of statements, with what is wrong in them and between them.
+/// The output of `reconcile --show`: the parsed statements and their inconsistencies.
 package struct StatementListing {
   private let statements: [ReadStatement]
   private var problems: [String] = []
@@ -31,7 +31,7 @@ package struct StatementListing {
     }
   }
 
-  /// What CSV has no place for.
+  /// The remarks that do not fit into the CSV output.
   package var remarks: [String] { problems + notes }
 
   private var json: [UInt8] {

@@ -3,7 +3,7 @@ package import PaymentFiles
 
 /// The statements of one account in one currency, in order, with each booked entry once.
 package struct StatementSeries {
-  /// So many days without a statement are a long weekend.
+  /// A gap of up to this many days between statements counts as a long weekend.
   static let silentDayCountMax = 4
 
   private struct DayAndSum: Hashable {
@@ -14,13 +14,13 @@ package struct StatementSeries {
   package private(set) var entries: [BankEntry] = []
   package private(set) var opening: BankAmount?
   package private(set) var closing: BankAmount?
-  /// Nil if no statement has a date.
+  /// The days that the statements cover, or nil if none has a date.
   package private(set) var days: ClosedRange<Day>?
-  /// What keeps the statements from being a whole account of their period.
+  /// The gaps and inconsistencies that keep the statements from covering their period completely.
   package private(set) var problems: [String] = []
   package private(set) var notes: [String] = []
 
-  /// By place among ``entries``: the day of others that it may repeat.
+  /// Maps an index in ``entries`` to the day of other entries that it may duplicate.
   private(set) var doubts: [Int: Day] = [:]
   /// Whether a statement contradicts itself.
   private(set) var isContradictory: Bool = false
@@ -28,14 +28,14 @@ package struct StatementSeries {
   private(set) var areInConflict: Bool = false
   private(set) var omitted: [Omission: Int] = [:]
 
-  /// Nil if there is only one statement.
+  /// The entries seen so far, for detecting duplicates; nil if there is only one statement.
   private var known: KnownEntries?
-  /// The announced entries that the statement of their day lacks, by announcement.
+  /// For each notification, its entries that the statement of their day lacks.
   private var announced: [[BankEntry]] = []
   /// The sum of ``entries``.
   private var sum = BankAmount.zero
   private var lastBooked: Day = .first
-  /// The statement that reaches furthest.
+  /// The statement that ends last.
   private var last: ReadStatement?
   /// The days of which a statement with both balances has all entries.
   private var complete: Set<Day> = []
@@ -110,7 +110,8 @@ package struct StatementSeries {
     }.map { statements[$0] }
   }
 
-  /// By first day; those of one day as their balances follow each other.
+  /// Sorts statements by their first day, and within a day so that their balances follow each
+  /// other.
   private static func ordered(_ statements: [ReadStatement]) -> [ReadStatement] {
     let byDay = Dictionary(grouping: statements) { $0.from ?? .first }.sorted { $0.key < $1.key }
     return byDay.flatMap { _, given -> [ReadStatement] in
@@ -120,7 +121,8 @@ package struct StatementSeries {
             > ($1.statement.through ?? .first, $1.statement.entries.count)
         }
       var byOpening = Dictionary(grouping: day.indices.reversed()) { day[$0].opening }
-      // One that opens with a balance which another reaches on that day begins later.
+      // A statement starts later than another if it opens with a balance that the other reaches on
+      // that day.
       var closings = Set(day.filter { $0.opening != $0.closing }.map(\.closing))
       for one in day where day.count > 1 {
         guard var balance = one.opening else { continue }
@@ -182,7 +184,7 @@ package struct StatementSeries {
     follow(statement, adding: sum - earlierSum, isAdding: entries.count > start)
   }
 
-  /// The last day of a statement. CSV does not show the quiet days at its end.
+  /// Returns the last day of a statement. CSV does not show the quiet days at its end.
   private func reach(of statement: ReadStatement) -> Day {
     let through: Day = statement.through ?? .first
     guard statement.format == .csv, through >= lastBooked, let days else { return through }
@@ -197,8 +199,8 @@ package struct StatementSeries {
       .map { closing - $0 }
   }
 
-  /// Makes announced entries the parts of a batch that has their sum: those of one notification, or
-  /// else all of a day.
+  /// Attaches notified entries as parts to a batch with the same sum. It tries those of one
+  /// notification, and then all of a day.
   private mutating func takeAnnounced() {
     guard !announced.isEmpty else { return }
     var batches = Dictionary(grouping: entries.indices.filter { entries[$0].parts.isEmpty }) {
@@ -244,7 +246,7 @@ package struct StatementSeries {
   private mutating func follow(_ statement: ReadStatement, adding added: BankAmount, isAdding: Bool)
   {
     let stated = statement.impliedOpening
-    // The balance that it states before the entries which it adds.
+    // This is the statement's balance just before its first new entry.
     let before = stated.map { $0 + statement.bookedSum - added }
     let (from, through) = (statement.from ?? .first, reach(of: statement))
     if let last, let days,
@@ -289,14 +291,14 @@ package struct StatementSeries {
 }
 
 extension ReadStatement {
-  /// Whether it announces entries that a statement of their day will have again.
+  /// Whether the statement announces entries that a statement of their day will have again.
   var isInterim: Bool {
     format == .notification || closing == nil && [.report, .mt940].contains(format)
   }
 
   fileprivate var impliedOpening: BankAmount? { opening ?? closing.map { $0 - bookedSum } }
 
-  /// Its ``faults``, and that of its balances.
+  /// The statement's ``faults``, and a further one if its balances do not add up.
   fileprivate var problems: [String] {
     guard addsUp == false, let opening, let closing else { return faults }
     let texts = [opening, bookedSum, opening + bookedSum, closing].map { $0.text(in: currency) }
@@ -314,12 +316,12 @@ extension BankEntry {
     return part
   }
 
-  /// All that the bank says of it, besides its day and its amount.
+  /// All that the bank says of the entry, besides its day and its amount.
   var identity: String { bankReference + "\n" + details.summary }
 }
 
 extension BankDetails {
-  /// Its references, its party and its texts in one line.
+  /// The entry's references, its party and its texts in one line.
   var summary: String {
     ([endToEndID] + references + party + texts).filter { !$0.isEmpty }.joined(separator: " | ")
   }

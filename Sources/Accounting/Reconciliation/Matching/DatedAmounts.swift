@@ -21,7 +21,7 @@ struct DatedAmounts {
     let amount: Int128
   }
 
-  /// Ascending by magnitude, with those that are taken.
+  /// The debits and credits, each sorted by magnitude, including those that are already used.
   private let sides: [Side: (all: [Dated], sum: Int128)]
   private var equals: [Key: [Dated]]
   private var taken: Set<Int> = []
@@ -45,7 +45,7 @@ struct DatedAmounts {
     }
   }
 
-  /// The nearest first.
+  /// Returns the days to search, nearest first.
   private func days(around day: Day, _ reach: Int) -> some Sequence<Day> {
     (0..<(isEmpty ? 0 : 2 * reach + 1)).lazy.map { day + ($0 % 2 == 0 ? $0 / 2 : -($0 + 1) / 2) }
   }
@@ -55,7 +55,7 @@ struct DatedAmounts {
       .first { _ in true }
   }
 
-  /// Any amount of the same direction.
+  /// Returns any nearby amount with the same sign.
   func beside(_ one: Dated, within reach: Int) -> Dated? {
     days(around: one.day, reach).lazy
       .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all.last }.first { _ in true }
@@ -65,7 +65,7 @@ struct DatedAmounts {
     sized(abs(one.amount) + 1 ... .max, beside: one, within: reach)
   }
 
-  /// An amount of the same direction whose magnitude is in a range.
+  /// Returns an amount of the same direction whose magnitude is in a range.
   func sized(_ range: ClosedRange<Int128>, beside one: Dated, within reach: Int) -> Dated? {
     days(around: one.day, reach).lazy
       .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all }
@@ -91,7 +91,8 @@ struct DatedAmounts {
     return nil
   }
 
-  /// One of several amounts up to its day that may add up to this one. Among many, some always do.
+  /// Returns an amount that could be part of a batch with this sum, on or before its day. With many
+  /// amounts, some subset always adds up.
   func possiblePart(of whole: Dated, within reach: Int) -> Dated? {
     var (few, most) = ([Dated](), Int128(0))
     for back in 0..<(isEmpty ? 0 : reach + 1) {
@@ -150,7 +151,7 @@ struct DatedAmounts {
 }
 
 extension [Int128] {
-  /// The places of each subset that has a sum, by meeting in the middle. For short lists.
+  /// Returns the places of each subset that has a sum, by meeting in the middle. For short lists.
   func subsets(adding sum: Int128) -> [[Int]] {
     let half: Int = count / 2
     let low: [Int128] = Array(self[..<half]).subsetSums
@@ -161,8 +162,8 @@ extension [Int128] {
     return all.prefix(256).map { mask in indices.filter { mask >> $0 & 1 == 1 } }
   }
 
-  /// The places of the only amounts that add up to a sum: none, all, or some among few. Equal
-  /// amounts may stand for each other.
+  /// Returns the indexes of the only subset of amounts with a given sum. It tries the empty and the
+  /// full set, and all subsets of a short list. Equal amounts are interchangeable.
   func onlySubset(adding sum: Int128) -> [Int]? {
     if sum == 0 { return [] }
     if reduce(0, +) == sum { return [Int](indices) }

@@ -3,13 +3,13 @@ import PaymentFiles
 
 /// The matches that a person has decided. One file may serve for many periods.
 struct Decisions {
-  /// By node of the matcher's links.
+  /// The user's notes, keyed by the entry's node in the matcher's disjoint sets.
   private(set) var notes: [Int: String] = [:]
   private(set) var problems: [String] = []
   /// The ledger's entries that an earlier statement has, with the reason.
   var bookedEarlier: [(Int, String)] = []
 
-  /// Links them, and keeps the other steps from their entries.
+  /// Links the manually matched entries, and excludes them from automatic matching.
   init(_ rows: [DecidedMatch], _ matcher: inout Matcher) {
     guard !rows.isEmpty else { return }
     let (bank, ledger) = (matcher.bank, matcher.ledger)

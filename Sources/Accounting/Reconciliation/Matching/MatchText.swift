@@ -25,7 +25,7 @@ struct MatchText {
     (byte | 0x20) &- 0x61 < 26 ? byte & 0xdf : byte.isDigit || byte >= 0x80 ? byte : nil
   }
 
-  /// Whether one text has all words of the other, or begins with it.
+  /// Returns whether one text has all words of the other, or begins with it.
   static func areAlike(_ one: String, _ other: String) -> Bool {
     let texts: [MatchText] = [one, other].map(MatchText.init).sorted {
       $0.bytes.count < $1.bytes.count
@@ -34,7 +34,7 @@ struct MatchText {
       || Set(texts[0].words).isSubset(of: texts[1].words)
   }
 
-  /// Whether both have a word that begins with the same three letters, or the same number.
+  /// Returns whether both have a word that begins with the same three letters, or the same number.
   func sharesWord(with other: MatchText) -> Bool {
     let starts: Set<ArraySlice<UInt8>> = Set(
       words.filter { $0.first?.isDigit == false }.map { $0.prefix(3) })
@@ -51,14 +51,14 @@ struct MatchText {
     }
   }
 
-  /// The text from each word on.
+  /// The suffixes of the text that start at a word.
   var tails: [ArraySlice<UInt8>] { bounds.dropLast().map { bytes[$0...] } }
 }
 
 /// The ids, references and names of the ledger's entries, to be found in the bank's texts.
 struct KeyTable {
-  /// A shorter key is found only in a field of its own, and so is a number of this length, which
-  /// may be a year.
+  /// The minimum length of a key that is searched for inside texts. A shorter key must fill a whole
+  /// field, and so must a number of this length, which could be a year.
   static let byteCountMin = 4
 
   private(set) var keys: [[UInt8]] = []
@@ -67,14 +67,14 @@ struct KeyTable {
   private var starts: Set<UInt64> = []
   private var byteCountMax = 0
 
-  /// One step of FNV-1a.
+  /// Returns one step of FNV-1a.
   private static func hash(_ hash: UInt64, _ byte: UInt8) -> UInt64 {
     (hash ^ UInt64(byte)) &* 0x100_0000_01b3
   }
 
   private static func hash(_ bytes: some Sequence<UInt8>) -> UInt64 { bytes.reduce(1, hash) }
 
-  /// The number of a text's key; nil if it has no letter or digit.
+  /// Registers a text as a key and returns its number, or nil if it has no letter or digit.
   mutating func add(_ text: String) -> Int? {
     let key = MatchText.plain(text)
     guard !key.isEmpty else { return nil }
@@ -87,12 +87,12 @@ struct KeyTable {
     return keys.count - 1
   }
 
-  /// The key that is a whole field.
+  /// Returns the key that equals a whole field.
   func key(_ text: MatchText) -> Int? {
     places[Self.hash(text.bytes)].flatMap { keys[$0] == text.bytes ? $0 : nil }
   }
 
-  /// The keys in a text, and the whole text if that is a key, however short it is.
+  /// Returns the keys in a text, and the whole text if that is a key, however short it is.
   func allKeys(of text: MatchText) -> [Int] {
     keys(in: text) + [key(text)].compactMap(\.self)
   }
@@ -101,8 +101,8 @@ struct KeyTable {
     starts.contains(Self.hash(tail.prefix(Self.byteCountMin)))
   }
 
-  /// The keys that are runs of whole words. One inside a longer one does not count, unless the
-  /// longer one may have swallowed another number.
+  /// Returns the keys that occur in a text as runs of whole words. A key inside a longer one is
+  /// ignored, unless the longer one may include an unrelated number.
   func keys(in text: MatchText) -> [Int] {
     var (found, reach) = ([Int](), 0)
     for (first, start) in text.bounds.dropLast().enumerated() where mayBegin(text.bytes[start...]) {

@@ -1,9 +1,9 @@
 import LedgerRecords
 import PaymentFiles
 
-// The steps that go by amounts and dates, and the order of all.
+// This file has the matching passes that use amounts and dates, and the order of all passes.
 extension Matcher {
-  /// Most open entries near a day of which all sums are tried.
+  /// The maximum number of unmatched entries near a day for which all subset sums are tried.
   static let summandCountMax = 12
 
   private struct DayGroup: Hashable {
@@ -12,7 +12,7 @@ extension Matcher {
     let name: String
   }
 
-  /// The steps that nothing can mislead.
+  /// Runs the passes that match by exact ids, which cannot produce false matches.
   mutating func matchIDs() {
     for kind in [KeyKind.id, .endToEndID, .reference] { match(by: kind) }
   }
@@ -26,7 +26,7 @@ extension Matcher {
       !probes[$0].isPart && !bank[probes[$0].item].entry.parts.isEmpty
     }
     matchAmounts(of: batches, through: days.upperBound, rivals: nil)
-    // What the ledger dates after the period is no rival of what it dates in it.
+    // Ledger entries dated after the period do not compete with those inside it.
     for last in [days.upperBound, days.upperBound + window] {
       let singles = openProbes.filter {
         probes[$0].isPart || bank[probes[$0].item].entry.parts.isEmpty
@@ -48,7 +48,7 @@ extension Matcher {
 
   var openWholes: [Int] { openProbes.filter { !probes[$0].isPart } }
 
-  /// The open entries at the bank, with their places among the probes.
+  /// The bank's unmatched entries, with their indexes in `probes`.
   var openAmounts: [Dated] {
     openWholes.map {
       Dated(place: $0, day: date(ofProbe: $0), amount: bank[probes[$0].item].amount)
@@ -70,7 +70,8 @@ extension Matcher {
     }
   }
 
-  /// Links an entry at the bank with all open ones of a day that have one direction and one name.
+  /// Links a bank entry with all unmatched ledger entries of a day that share a direction and a
+  /// name.
   private mutating func matchGroups(_ reason: MatchReason, name: (Movement) -> String) {
     var (groups, buckets) = (Groups<DayGroup, [Int]>(), Groups<Int128, Bucket>())
     for probe in openWholes {
@@ -100,13 +101,14 @@ extension Matcher {
     }
   }
 
-  /// The number of payments that the bank states for a batch.
+  /// Returns the number of payments that the bank states for a batch.
   private func partCount(_ probe: Int) -> Int? {
     let entry = bank[probes[probe].item].entry
     return entry.partCount ?? (entry.parts.isEmpty ? nil : entry.parts.count)
   }
 
-  /// False if the bank states another number of payments, or one payment with one party.
+  /// Returns whether a bank entry may be a batch. It is not if the bank states another number of
+  /// payments, or a single payment with its counterparty.
   private func mayBeBatch(_ probe: Int, of entries: [Int]) -> Bool {
     if let count = partCount(probe) { return count == entries.count }
     let details = probes[probe].details
@@ -182,6 +184,6 @@ extension MatchText {
 }
 
 extension [Int128] {
-  /// The sum of each subset, at the place whose bits name its members.
+  /// The sum of each subset, indexed by the bit mask of its elements.
   var subsetSums: [Int128] { reduce([0]) { sums, next in sums + sums.map { $0 + next } } }
 }

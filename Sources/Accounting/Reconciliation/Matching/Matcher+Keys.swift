@@ -19,21 +19,22 @@ struct Groups<Key: Hashable, Value> {
   }
 }
 
-// The steps that go by ids, references and names.
+// This file has the matching passes that use ids, references and names.
 extension Matcher {
   private struct KeyAndAmount: Hashable {
     let key: Int
     let amount: Int128
   }
 
-  /// A shorter beginning of a reference says too little.
+  /// The minimum length at which a truncated reference is still specific enough to match.
   private static let shortenedByteCountMin = (withDigit: 6, letters: 12)
-  /// After so many days the same reference and amount may be the next month's.
+  /// After this many days the same reference and amount may be the next month's.
   static let monthDayCount = 25
-  /// Most days between two entries that only their amounts may link.
+  /// The maximum number of days between two entries that only their amounts may link.
   static let transitDayCountMax: Int = 120
 
-  /// The open entries whose key of a kind some open probe has, with that key.
+  /// Returns the unmatched ledger entries whose key of this kind occurs in an unmatched bank entry,
+  /// each with that key.
   private func named(by kind: KeyKind) -> [(entry: Int, key: Int)] {
     var isNamed = table.keys.map { _ in false }
     for probe in openProbes { for key in probes[probe].keys { isNamed[key] = true } }
@@ -46,7 +47,7 @@ extension Matcher {
     }
   }
 
-  /// How many entries have each key as one of a kind.
+  /// Returns for each key how many ledger entries have it as a key of this kind.
   private func counts(of kind: KeyKind) -> [Int] {
     var counts = table.keys.map { _ in 0 }
     for entry in ledger.indices { if let key = key(kind, of: entry) { counts[key] += 1 } }
@@ -131,8 +132,9 @@ extension Matcher {
     }
   }
 
-  /// Links entries of the same key whatever their amounts: a batch, the parts of a payment, or two
-  /// that differ. `isLast`: also if they differ by more than half, as a fee does from its payment.
+  /// Links entries that share a key regardless of their amounts, such as a batch and its payments.
+  /// With `isLast`, it also links amounts that differ by more than half, as a fee and its payment
+  /// do.
   mutating func matchSums(by kind: KeyKind, isLast: Bool = false) {
     var buckets = Groups<Int, Bucket>()
     for (entry, key) in named(by: kind) {
@@ -165,7 +167,7 @@ extension Matcher {
         link([place], entries, kind.reason)
       } else if isSpecific, !alike.isEmpty, isLast || alike.count > 1 || abs(surplus) <= abs(amount)
       {
-        // The bank has left out one payment of a batch.
+        // The bank has omitted one payment of a batch.
         let lost = alike.filter { ledger[$0].amount == surplus && alike.count > 1 }
         link([place], alike.filter { [$0] != lost }, kind.reason)
       }

@@ -29,7 +29,7 @@ enum MatchReason: String, CaseIterable {
 /// Links the bank's entries with the ledger's, the best evidence first. Each step sorts or hashes
 /// what is still open, so that the time does not depend on how many amounts are equal.
 struct Matcher {
-  /// What of a ledger's entry a bank may repeat.
+  /// The attributes of a ledger entry that may appear in a bank's statement.
   enum KeyKind: Int, CaseIterable {
     case id, endToEndID, batchID, reference, account, lastName
 
@@ -42,38 +42,40 @@ struct Matcher {
     let isPart: Bool
     let amount: Int128?
     let details: BankDetails
-    /// The keys that it has; those that are a whole id first.
+    /// The ledger's keys that occur in this bank entry, starting with those that are a whole id.
     var keys: [Int] = []
     var wholeKeyCount = 0
     var isLinked = false
   }
 
-  /// Entries that have the same evidence, as places among the probes and in the ledger.
+  /// Bank and ledger entries that share the same key or amount, as indexes into `probes` and
+  /// `ledger`.
   struct Bucket {
     var probes: [Int] = []
     var ledger: [Int] = []
   }
 
   let bank: [BankItem]
-  /// With the bank's sign.
+  /// The ledger's entries, with their amounts in the bank's sign convention.
   private(set) var ledger: [Movement]
   /// The period, without a first day that the bank's opening balance may include.
   let days: ClosedRange<Day>
-  /// Most days between two entries that only amounts or names link.
+  /// The maximum number of days between two entries that only amounts or names link.
   let window: Int
   private(set) var table = KeyTable()
   private(set) var probes: [Probe] = []
-  /// By kind and entry.
+  /// The keys of the ledger's entries, indexed by kind and then by entry.
   private var keys: [[Int?]] = []
-  /// By entry at the bank: its probes, the whole first.
+  /// For each bank entry, the index of its first probe. That is the whole entry, and its parts
+  /// follow.
   private var firstProbes: [Int] = []
-  /// By entry of the ledger: whether it is linked, or set aside.
+  /// For each ledger entry, whether it is linked or excluded from matching.
   private var isTaken: [Bool]
   private(set) var links: DisjointSets
-  /// What the opening balances differ by, less the earlier entries that are linked; nil if the bank
-  /// has no balances. If it is zero, nothing earlier is in transit.
+  /// What the opening balances differ by, less the earlier entries that are linked, or nil if the
+  /// bank has no balances. If it is zero, nothing earlier is in transit.
   var carried: Int128?
-  /// The amounts of the earlier entries that were open; nil if the balances do not show them.
+  /// The amounts of the earlier entries that were open, or nil if the balances do not show them.
   var amountsInTransit: Set<Int128>?
 
   init(bank: [BankItem], ledger: [Movement], days: ClosedRange<Day>, window: Int, decimals: Int) {
@@ -118,7 +120,7 @@ struct Matcher {
   func date(ofProbe probe: Int) -> Day { bank[probes[probe].item].date }
   func probe(ofItem item: Int) -> Int { firstProbes[item] }
 
-  /// Whether a key names one thing. `Rent` does not.
+  /// Returns whether a key identifies a single payment, which a word like `Rent` does not.
   func isSpecific(_ key: Int, _ kind: KeyKind) -> Bool {
     kind == .id || kind.reason != .party && table.keys[key].contains(where: \.isDigit)
   }
@@ -130,19 +132,21 @@ struct Matcher {
 
   func isOpen(entry: Int) -> Bool { !isTaken[entry] }
 
-  /// Whether weak evidence may link an entry: an earlier one only if it may be open.
+  /// Returns whether a ledger entry may be linked on weak evidence. One from before the period may
+  /// only if it can still be in transit.
   func mayBeInTransit(_ entry: Int) -> Bool {
     ledger[entry].date >= days.lowerBound
       || carried != 0 && amountsInTransit?.contains(ledger[entry].amount) != false
   }
 
-  /// The earlier entries that are not linked, and were open by the balances.
+  /// Returns the unlinked ledger entries from before the period that the opening balances show to
+  /// be in transit.
   func openItems(adding sum: Int128) -> OpenItems? {
     OpenItems(
       adding: sum, among: openEntries.filter { ledger[$0].date < days.lowerBound }, of: ledger)
   }
 
-  /// Counts entries as the ledger's before the period.
+  /// Accounts for entries that the ledger booked before the period.
   mutating func carry(_ entries: [Int]) {
     carried = carried.map { entries.reduce($0) { $0 + ledger[$1].amount } }
   }
@@ -172,8 +176,9 @@ struct Matcher {
     for probe in firstProbes[item]..<firstProbes[item + 1] { probes[probe].isLinked = true }
   }
 
-  /// Whether an entry at the bank looks like a fee that only happens to have the amount of an open
-  /// item: it names no party, and has no word of the item's numbered reference, such as a cheque's.
+  /// Returns whether an entry at the bank looks like a fee that only happens to have the amount of
+  /// an open item: it names no party, and has no word of the item's numbered reference, such as a
+  /// cheque's.
   func isUnrelated(_ probe: Int, toOpen entry: Int) -> Bool {
     let (one, own) = (ledger[entry], bank[probes[probe].item].entry)
     guard one.date < days.lowerBound, one.amount < 0, !own.isBatch,
@@ -184,8 +189,8 @@ struct Matcher {
     return !text.sharesWord(with: MatchText(one.reference + " " + one.other))
   }
 
-  /// Makes one item of these, and of all that they are linked with. Does nothing if only amounts
-  /// speak for it, and an entry ``isUnrelated(_:toOpen:)``.
+  /// Merges entries, and everything linked to them, into one match. It does nothing if only their
+  /// amounts agree and ``isUnrelated(_:toOpen:)`` holds for one.
   mutating func link(
     _ linked: some Collection<Int>, _ entries: some Collection<Int>, _ reason: MatchReason
   ) {
@@ -233,8 +238,8 @@ struct Matcher {
     return groups.map { (probes[$0.probes], others[$0.others]) }
   }
 
-  /// Links the entries of a bucket that only one pairing fits. `rivals`: why the others are linked
-  /// as uncertain; nil if they stay open.
+  /// Links the entries of a bucket that can be paired in only one way. The others are linked as
+  /// uncertain with the reason `rivals`, or stay unmatched if that is nil.
   mutating func pair(_ bucket: Bucket, _ reason: MatchReason, rivals: MatchReason? = nil) {
     let open = bucket.probes.filter { !probes[$0].isLinked }
     for (own, others) in neighbours(open, bucket.ledger.filter(isOpen), date: { ledger[$0].date }) {
@@ -249,8 +254,9 @@ struct Matcher {
     }
   }
 
-  /// Whether pairing two sorted lists in order is the only way, or as good as any: those of one
-  /// batch or of one operation may be exchanged, and a bank books nothing before the ledger does.
+  /// Returns whether pairing two sorted lists in order is the only way, or as good as any: those of
+  /// one batch or of one operation may be exchanged, and a bank books nothing before the ledger
+  /// does.
   private func isOnlyPairing(_ own: ArraySlice<Int>, _ others: ArraySlice<Int>) -> Bool {
     guard own.count == others.count, let probe = own.first, let entry = others.first else {
       return false
@@ -261,8 +267,9 @@ struct Matcher {
       && zip(others, others.dropFirst()).allSatisfy { ledger[$0].date < ledger[$1].date }
   }
 
-  /// What speaks against two entries of one amount: `.endToEndID` if they have different ones, and
-  /// `.otherReference` if the bank has one such as the ledger's, with another number.
+  /// Returns the evidence against matching two entries of equal amount: `.endToEndID` if those ids
+  /// differ, and `.otherReference` if the bank's reference resembles the ledger's but has another
+  /// number.
   func objection(_ details: BankDetails, _ entry: Movement) -> MatchReason? {
     let ids = [details.endToEndID, entry.endToEndID].map(MatchText.plain)
     if !ids[0].starts(with: ids[1]), !ids[1].starts(with: ids[0]) { return .endToEndID }
@@ -282,7 +289,7 @@ struct Matcher {
       }
       if !alike.isEmpty, !fits { return .otherReference }
     }
-    // Numbers of cheques and invoices have no letters in common, but their length.
+    // Cheque and invoice numbers may have no letters to compare, so compare their lengths.
     let own: [ArraySlice<UInt8>] = MatchText(entry.reference).numbers
     let others: [ArraySlice<UInt8>] = details.searchedTexts.flatMap { MatchText($0).numbers }
     let fields: [ArraySlice<UInt8>] = details.references.flatMap { MatchText($0).numbers }
@@ -297,7 +304,7 @@ struct Matcher {
 /// Sets of entries that belong together, as a disjoint-set forest.
 struct DisjointSets {
   private var parents: [Int]
-  /// Why each was linked first.
+  /// For each entry, the reason for its first link.
   private(set) var reasons: [MatchReason?]
 
   init(count: Int) { (parents, reasons) = (Array(0..<count), Array(repeating: nil, count: count)) }

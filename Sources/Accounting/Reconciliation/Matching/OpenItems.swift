@@ -6,22 +6,22 @@ import LedgerRecords
 /// by. Among many entries some set has any sum by chance. So the search tries the simplest sets
 /// first, and gives up before a chance result becomes likely.
 struct OpenItems {
-  /// Most sets that one search tries.
+  /// The maximum number of sets that one search tries.
   private static let trialCountMax: Int = 40_000
-  /// Most kinds of entries, such as card sales, that are taken to clear in the order of their
-  /// dates.
+  /// The maximum number of kinds of entries, such as card sales, that are taken to clear in the
+  /// order of their dates.
   private static let streamCountMax: Int = 6
 
-  /// Places in the ledger.
+  /// The indexes of the open entries among the ledger's entries.
   let entries: [Int]
 
-  /// Nil if no set is likely. `candidates`: places in the ledger, ascending by date. `odds`: a
-  /// chance result may occur in one of so many searches.
+  /// Searches for the open entries, and returns nil if no set is likely. `candidates` are indexes
+  /// of ledger entries, sorted by date. A false result may occur once in `odds` searches.
   init?(adding sum: Int128, among candidates: [Int], of ledger: [Movement], odds: Int = 16) {
     let newest: [Int] = candidates.reversed()
     let sizes: [Int128] = newest.map { abs(ledger[$0].amount) }
     let unit: Int128 = max(sizes.reduce(0, Self.divisor), 1)
-    // About as many different sums as a few entries can have.
+    // This estimates how many different sums a few entries can have.
     let sumCount: Int128 = sizes.sorted().suffix(4).reduce(0, +) / unit
     let trialCount: Int = Int(min(sumCount / Int128(odds), Int128(Self.trialCountMax)))
     var found: [Int]?
@@ -42,13 +42,14 @@ struct OpenItems {
     other == 0 ? one : divisor(other, one % other)
   }
 
-  /// A set is the last days of one stream, and any other entries. Its weight is the product of the
-  /// ranks of these choices, so that few and recent entries come first.
+  /// Enumerates candidate sets, each made of the last days of one kind of entry plus any other
+  /// entries. A set's weight is the product of the ranks of these choices, so sets of few and
+  /// recent entries come first.
   private struct Search {
     private struct Stream {
-      /// The newest first.
+      /// The entries, newest first.
       var entries: [Int] = []
-      /// For its last 0, 1, 2, … days, the number of entries and their sum.
+      /// Element n has the number and the sum of the entries of the last n days.
       var tails: [(count: Int, sum: Int128)] = [(0, 0)]
       var others: [Int] = []
     }
@@ -131,7 +132,7 @@ extension Movement {
 }
 
 extension Sequence {
-  /// The elements with equal keys, in the order in which the keys come first.
+  /// Returns the elements with equal keys, in the order in which the keys come first.
   func grouped<Key: Hashable>(by key: (Element) -> Key) -> [[Element]] {
     var groups: Groups<Key, [Element]> = Groups()
     for element in self { groups.update(key(element), from: []) { $0.append(element) } }

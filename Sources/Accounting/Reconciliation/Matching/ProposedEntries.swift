@@ -12,14 +12,16 @@ struct ProposedEntries {
     var amount: Int128 = 0
   }
 
-  /// Those that are not linked.
+  /// The proposed payments that are not linked yet.
   private(set) var payments: [Payment]
-  /// Those of the period's first days that the opening balance includes.
+  /// The proposed payments from the period's first days that the opening balance already includes.
   private var opened: [Payment] = []
-  /// The entries at the bank on the days of the payments, and their parts, by stem.
+  /// The bank's entries and batch parts on the days of the payments, keyed by the stem of their
+  /// proposal id.
   private var probes: [String: [Int]] = [:]
 
-  /// Keeps the other steps from them.
+  /// Collects the ledger entries that came from proposals, and excludes them from the other
+  /// matching passes.
   init(_ ids: ProposalID, _ matcher: inout Matcher) {
     let ledger: [Movement] = matcher.ledger
     var found = Groups<String, Payment>()
@@ -37,7 +39,7 @@ struct ProposedEntries {
       else { continue }
       probes[ids.stem(day: day, amount: amount), default: []].append(place)
     }
-    // Others were proposed for another account.
+    // Entries with other ids were proposed for another account.
     payments = found.all.map(\.value).filter { [probes] in
       probes[$0.stem] != nil || $0.stem == ids.stem(day: $0.day, amount: $0.amount)
     }
@@ -47,7 +49,7 @@ struct ProposedEntries {
     }
   }
 
-  /// Whether the bank has an entry before the period, and the ledger later.
+  /// Returns whether the bank has an entry before the period, and the ledger later.
   private static func isPostdated(_ entry: Int, _ payment: Payment, _ matcher: Matcher) -> Bool {
     payment.day < matcher.days.lowerBound && matcher.ledger[entry].date >= matcher.days.lowerBound
   }
@@ -58,7 +60,8 @@ struct ProposedEntries {
       .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
   }
 
-  /// Links them with open entries of their day and amount; first with those whose text they have.
+  /// Links the proposed payments with unmatched bank entries of the same day and amount, preferring
+  /// those with the same text.
   mutating func match(_ matcher: inout Matcher, _ bank: BankAccount) {
     let days: Set<Day> = Set(payments.lazy.filter { [probes] in probes[$0.stem] != nil }.map(\.day))
     for (comparesTexts, isPart) in [(true, false), (false, false), (false, true)] {
@@ -114,8 +117,8 @@ struct ProposedEntries {
     }
   }
 
-  /// Links those that the statements should have and lack: the bank has given them another day, or
-  /// has joined or split them.
+  /// Links the proposed payments that the statements lack because the bank has since changed their
+  /// day, or has merged or split them.
   mutating func matchChanged(_ matcher: inout Matcher, _ bank: BankAccount) {
     let lacking: [Dated] = dated { [days = matcher.days] in
       days.contains($0.day) && bank.covers($0.day)
@@ -134,8 +137,8 @@ struct ProposedEntries {
     remove(pairs.flatMap(\.left))
   }
 
-  /// Links earlier entries of the ledger, proposed or not, with open ones of their amounts, if the
-  /// opening balances differ by just these.
+  /// Links ledger entries from before the period with unmatched bank entries of the same amounts,
+  /// if they exactly explain the difference of the opening balances.
   mutating func matchInTransit(_ matcher: inout Matcher) {
     guard let carried = matcher.carried, carried != 0 else { return }
     let (first, count) = (matcher.days.lowerBound, payments.count)

@@ -13,23 +13,24 @@ extension Reconciliation {
     }
   }
 
-  /// What CSV has no place for.
+  /// The remarks that do not fit into the CSV output.
   package var remarks: [String] {
     [verdict] + problems + hints + bank.notes
       + (withheld ?? []).map { "Withheld: \($0.id), \(money($0.amount)), because \($0.why)." }
   }
 
-  /// What all items of a status add to the bank's balance.
+  /// Returns what all items of a status add to the bank's balance.
   func difference(_ status: Status) -> Int128 {
     items.reduce(0) { $1.status == status ? $0 + $1.difference : $0 }
   }
 
-  /// Days up to the end of the period; nil for a match.
+  /// Returns the age of an unmatched item at the end of the period in days, or nil for a match.
   func age(of item: Item) -> Int? {
     item.status == .matched ? nil : bank.days.upperBound.number - date(of: item).number
   }
 
-  /// The names of the ledger's entries in decided matches. An operation may have several.
+  /// The ids by which manual matches refer to the ledger's entries. An operation may have several
+  /// entries.
   var ledgerIDs: [String] {
     let counts = Dictionary(ledger.lazy.map { ($0.id, 1) }, uniquingKeysWith: +)
     return ledger.map { counts[$0.id] == 1 ? $0.id : "\($0.id)#\($0.number)" }
@@ -111,7 +112,8 @@ extension Reconciliation {
     }
   }
 
-  /// A row has both ids only if they belong together, so that it can stand among decided matches.
+  /// The report as CSV. A row has both ids only if they match, so it can be copied into a file of
+  /// manual matches.
   private var csv: [UInt8] {
     let header = """
       item,status,why,age_days,difference,bank_id,bank_date,bank_amount,bank_text,ledger_id,\

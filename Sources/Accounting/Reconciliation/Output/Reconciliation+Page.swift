@@ -4,7 +4,8 @@ import PaymentFiles
 import PlainText
 
 extension Reconciliation {
-  /// Most rows that people get of the open items of one kind, and of matches.
+  /// The maximum number of rows that the text and HTML reports show for each kind of open item, and
+  /// for matches.
   private static let rowCountMax = (open: 2000, matched: 200)
 
   var verdict: String {

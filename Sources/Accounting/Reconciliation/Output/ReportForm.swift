@@ -14,7 +14,7 @@ extension JSONWriter {
 }
 
 extension [UInt8] {
-  /// Appends a line. The cells other than `amounts` get a guard before a formula.
+  /// Appends a CSV line. Cells other than `amounts` get an apostrophe if they look like a formula.
   mutating func appendCSV(_ cells: [String?], amounts: [Int]) {
     for (place, cell) in cells.enumerated() {
       if place > 0 { append(UInt8(ascii: ",")) }

@@ -9,11 +9,12 @@ struct DistantEntries {
     let amount: Int128
   }
 
-  /// An older entry needs its reference too.
+  /// The maximum age in days at which an entry can match by its amount alone. An older one must
+  /// also match by reference.
   private static let transitDayCountMax: Int = 366
 
   private var table: KeyTable = KeyTable()
-  /// By their ids and references, and their amounts with the bank's sign.
+  /// The entries, keyed by id or reference and by their amount in the bank's sign convention.
   private var named: [Key: Movement] = [:]
   /// For each amount, the last entry that may still be in transit.
   private var earlier: [Int128: Movement] = [:]
@@ -31,7 +32,7 @@ struct DistantEntries {
     }
   }
 
-  /// An entry that may be the same as one at the bank.
+  /// Returns an entry that may be the same as one at the bank.
   func entry(like one: Dated, _ details: BankDetails) -> Movement? {
     if let found = earlier[one.amount], found.date + Self.transitDayCountMax >= one.day {
       return found
@@ -44,7 +45,8 @@ struct DistantEntries {
 }
 
 extension Reconciliation {
-  /// False if the opening balances show that the bank has booked all other earlier entries.
+  /// `mayHaveEarlierInTransit` is false if the opening balances show that the bank has booked all
+  /// other earlier entries.
   package var mayHaveEarlierInTransit: Bool {
     unmatched.carried != 0 && earlierEntries != .booked
   }

@@ -10,12 +10,14 @@ struct ProposalID {
   let account: String
   let currency: Currency
 
-  /// The id without its number. HAZARD: with other ids, earlier proposals would be booked again.
+  /// Returns the id without its number. HAZARD: with other ids, earlier proposals would be booked
+  /// again.
   func stem(day: Day, amount: Int128) -> String {
     "\(Self.prefix)\(day.digits)-\("\(account)\n\(currency.code)\n\(amount)".digest.prefix(16))-"
   }
 
-  /// The day, the stem and the number of an id that has this form. A person may have added to it.
+  /// Returns the day, the stem and the number of an id that has this form. A person may have added
+  /// to it.
   static func parts(of id: String) -> (day: Day, stem: String, number: String)? {
     let (bytes, length) = (id.utf8, prefix.utf8.count + 26)
     guard bytes.starts(with: prefix.utf8), let day = Day(digits: bytes.dropFirst(prefix.utf8.count))
@@ -26,13 +28,13 @@ struct ProposalID {
   }
 }
 
-/// What only the bank has, as payments.
+/// Payments that would book the entries which only the bank has.
 package struct Proposal {
   package struct Payment {
     fileprivate let stem: String
     fileprivate var number = 0
     fileprivate let item: BankItem
-    /// Those of the entry, or of one of its parts.
+    /// The amount and text of the bank's entry, or of one part of its batch.
     package let amount: Int128
     fileprivate let details: BankDetails
 
@@ -41,7 +43,7 @@ package struct Proposal {
 
   /// Money at the bank that the ledger may lack, and that is not proposed.
   package struct Withheld {
-    /// The bank's entry.
+    /// The id of the bank's entry.
     package let id: String
     let date: Day
     /// Minor units, with the bank's sign.
@@ -57,8 +59,8 @@ package struct Proposal {
   private var used: Set<String>
   private var numbers: [String: Int] = [:]
 
-  /// `checked`: the ids of the bank's entries that a person has found to be new.
-  /// `distant`: the account's entries outside the days that were compared.
+  /// Builds the proposal. `checked` is the ids of the bank's entries that a person has found to be
+  /// new. `distant` is the account's entries outside the days that were compared.
   package init(
     _ reconciliation: Reconciliation, checked: Set<String> = [], distant: [Movement] = []
   ) {
@@ -109,7 +111,7 @@ package struct Proposal {
       payment.item, payment.amount, "\(payment.id) was paid with another amount, date or account")
   }
 
-  /// A payment file. `other`: the account on the other side of each payment.
+  /// Returns a payment file. `other` is the account on the other side of each payment.
   package func csv(other: String) -> [UInt8] {
     let columns = PaymentFile.columns + [PaymentFile.dateField, PaymentFile.proposalColumn]
     var bytes = Array(columns.joined(separator: ",").utf8) + [0x0d, 0x0a]
@@ -131,7 +133,7 @@ package struct Proposal {
 }
 
 extension BankDetails {
-  /// Its text as a reference that nodes take, and that no spreadsheet takes for a formula.
+  /// The entry's text as a reference that nodes take, and that no spreadsheet takes for a formula.
   var proposedReference: String {
     let all = (texts + party + [endToEndID] + references).joined(separator: " ")
     let visible = all.unicodeScalars.filter {

@@ -7,9 +7,9 @@ import LedgerRecords
 /// has booked most of them in other statements. Among those, mixed signs would give any amount by
 /// chance, so such sets must have one party or lie near the bank's entry.
 struct SameMoney {
-  /// So many entries are few enough to count as open.
+  /// Up to this many entries from outside the period are treated like open ones.
   static let fewCount: Int = 40
-  /// If neither side has more entries, the sets of both are compared with each other.
+  /// If neither side has more entries than this, all their subsets are compared with each other.
   private static let bothSidesCountMax: Int = 8
 
   enum Finding {
@@ -18,13 +18,14 @@ struct SameMoney {
     case cutOff
   }
 
-  /// By position among the wanted entries.
+  /// The result for each candidate bank entry, by its position.
   private(set) var findings: [Int: Finding] = [:]
   private let wanted, open, unknown: [LooseEntry]
   private let window, transit: Int
   private var budget: SumSearch.Budget
 
-  /// All lists are sorted by date. The places of `wanted` are its positions.
+  /// Runs the search. All lists must be sorted by date, and each entry of `wanted` must have its
+  /// position as its `place`.
   init(wanted: [LooseEntry], open: [LooseEntry], unknown: [LooseEntry], window: Int, transit: Int) {
     (self.wanted, self.open, self.unknown, self.window, self.transit) = (
       wanted, open, unknown, window, transit
@@ -41,7 +42,7 @@ struct SameMoney {
     return Array(entries[first...].prefix { $0.day <= day + reach })
   }
 
-  /// Compares each entry of one day at the bank with the sets of the ledger.
+  /// Compares each of a day's bank entries with the sums of sets of ledger entries.
   private mutating func searchLedger(for own: [LooseEntry]) {
     var (sure, others) = (SumSearch(), SumSearch())
     if !budget.isSpent {
@@ -82,7 +83,7 @@ struct SameMoney {
     }
   }
 
-  /// Compares each entry of the ledger with the sets of the bank.
+  /// Compares each ledger entry with the sums of sets of bank entries.
   private mutating func searchBank() {
     guard wanted.count > 1 else { return }
     var found: [Int128: Int] = [:]
@@ -114,7 +115,7 @@ struct SameMoney {
       guard let other = sets[1]?[sum]?.first else { continue }
       for one in set { found[one.amount] = other.dated.place }
     }
-    // An entry stands for the others of its amount.
+    // One entry represents all others with the same amount.
     for one in wanted where findings[one.dated.place] == nil {
       findings[one.dated.place] =
         found[one.amount].map(Finding.entry) ?? (budget.isSpent ? .cutOff : nil)

@@ -4,7 +4,7 @@ import PaymentFiles
 /// Finds an entry of the ledger of which one at the bank may be an instalment, or from which it may
 /// differ by a charge. No sum shows that, so it goes by names and sizes.
 struct SimilarEntries {
-  /// Most entries that are remembered for one name.
+  /// The maximum number of entries that are remembered for one name.
   private static let countMax: Int = 64
   /// A larger group of entries is a stream of small sales or the like, which nobody pays in parts.
   private static let streamCountMin: Int = 13
@@ -12,10 +12,11 @@ struct SimilarEntries {
   private let reach: Int
   private let sizes: DatedAmounts
   private var table: KeyTable = KeyTable()
-  /// By the other party's name and by reference, each with the most days to its instalments.
+  /// The entries by counterparty and by reference, each with the maximum number of days until its
+  /// instalments.
   private var named: [Int: [(whole: Dated, reach: Int)]] = [:]
 
-  /// See ``UnmatchedEntries``.
+  /// Indexes the ledger's entries, as ``UnmatchedEntries`` has classified them.
   init(open: [Dated], unknown: [Dated], _ result: Reconciliation) {
     reach = 2 * result.window
     let groups: [[Dated]] = (open + unknown).grouped { result.ledger[$0.place].group }
@@ -35,7 +36,7 @@ struct SimilarEntries {
     }
   }
 
-  /// Of a stream, only the entries that are unusually large remain.
+  /// Removes streams of small, frequent entries, but keeps the unusually large entries among them.
   private static func withoutStream(_ group: [Dated]) -> [Dated] {
     guard group.count >= streamCountMin else { return group }
     let median: Int128 = group.map { abs($0.amount) }.sorted()[group.count / 2]

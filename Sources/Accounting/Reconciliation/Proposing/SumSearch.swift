@@ -3,7 +3,7 @@ import LedgerRecords
 /// An entry of either side that is matched with nothing.
 struct LooseEntry {
   let dated: Dated
-  /// The other party; empty if it is not known.
+  /// The other party, or empty if it is not known.
   var party: String = ""
 
   var amount: Int128 { dated.amount }
@@ -19,14 +19,14 @@ struct SumSearch {
 
     var isSpent: Bool { stepCount < 0 }
 
-    /// Returns false if there are not so many steps left.
+    /// Deducts search steps from the budget. Returns false if too few are left.
     mutating func spend(_ count: Int) -> Bool {
       stepCount -= count
       return !isSpent
     }
   }
 
-  /// A list by date, with the sums of its beginnings.
+  /// Entries sorted by date, with their prefix sums.
   private struct Series {
     let entries: [LooseEntry]
     /// Where a run may begin or end, and the sum before that place.
@@ -50,8 +50,9 @@ struct SumSearch {
   /// Lists ascending by amount, in which no amount occurs more than three times.
   private var pools: [[LooseEntry]] = []
 
-  /// Adds the runs of entries that are sorted by date: of all, of each direction, and of each
-  /// party. `inWholeDays`: a run of all entries has whole days.
+  /// Adds runs of consecutive entries, which must be sorted by date: across all entries, for each
+  /// direction, and for each counterparty. With `inWholeDays`, a run across all entries covers only
+  /// whole days.
   mutating func addRuns(of entries: [LooseEntry], inWholeDays: Bool = false) {
     series.append(Series(entries, inWholeDays: inWholeDays))
     let groups: [[LooseEntry]] = entries.grouped { $0.party.prefix { $0 != "/" } }
@@ -88,7 +89,7 @@ struct SumSearch {
     where budget.spend(1) && !Self.forEachSet(in: pool, adding: sum, &budget, visit) { return }
   }
 
-  /// Returns false if the search has been stopped.
+  /// Visits the matching sets of one pool. Returns false if the search has been stopped.
   private static func forEachSet(
     in pool: [LooseEntry], adding sum: Int128, _ budget: inout Budget,
     _ visit: (ArraySlice<LooseEntry>) -> Bool
@@ -114,7 +115,7 @@ struct SumSearch {
     return true
   }
 
-  /// The sums of all its sets, each with one of them. For short lists.
+  /// Maps each subset sum of the list to one subset that has it. Use it only for short lists.
   var allSets: [Int128: ArraySlice<LooseEntry>] {
     var sets: [ArraySlice<LooseEntry>] = series.flatMap { list in
       list.cuts.indices.flatMap { end in

@@ -9,13 +9,13 @@ struct UnmatchedEntries {
     let text: [UInt8]
   }
 
-  /// They were proposed, and the statements should have them.
+  /// Entries from proposals that the statements should contain, but do not.
   private(set) var strays: [Dated] = []
-  /// They were proposed, and may be in other statements.
+  /// Entries from proposals that may be in other statements.
   private(set) var proposed: [Dated] = []
-  /// The open items, and what links leave over.
+  /// The unmatched entries, and the remainders of partly matched ones.
   private(set) var open: [Dated] = []
-  /// Those before and after the period that may be open.
+  /// Entries before and after the period, which may or may not be unmatched.
   private(set) var unknown: [Dated] = []
   /// How often an amount was proposed before the period: with a text, and with its letters alone.
   private var counts: (exact: [Kind: Int], alike: [Kind: Int]) = ([:], [:])
@@ -55,8 +55,8 @@ struct UnmatchedEntries {
     addLeftovers(of: result)
   }
 
-  /// Adds what linked entries may still have: a difference, or entries that may really be
-  /// unmatched.
+  /// Adds the remainders of linked entries: a difference in amount, or entries whose link is
+  /// uncertain.
   private mutating func addLeftovers(of result: Reconciliation) {
     let proposed: DatedAmounts = DatedAmounts(proposed)
     for item in result.items where !item.bank.isEmpty && !item.ledger.isEmpty {
@@ -85,8 +85,8 @@ struct UnmatchedEntries {
     )
   }
 
-  /// Whether the bank has charged the same again and again, so that this is no entry which it has
-  /// moved to another day.
+  /// Returns whether the bank charges this amount regularly. If so, the entry is new, and not an
+  /// earlier one with a changed date.
   func recurs(_ one: Dated, _ details: BankDetails) -> Bool {
     let kinds: (exact: Kind, alike: Kind) = Self.kinds(one.amount, details.proposedReference)
     return counts.exact[kinds.exact] ?? 0 >= 2 || counts.alike[kinds.alike] ?? 0 >= 5

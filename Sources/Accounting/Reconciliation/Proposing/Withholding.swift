@@ -6,20 +6,21 @@ import PaymentFiles
 /// Paying a proposal must bring the account to the bank's balance. So an entry is proposed only if
 /// the statements show it for certain, and the ledger's unmatched entries cannot be the same money.
 struct Withholding {
-  /// Most entries for which the opening balances are explained anew.
+  /// The maximum number of entries for which the search for items in transit is repeated.
   private static let explainedCountMax: Int = 20
 
   private let result: Reconciliation
   private let wanted: [Dated]
   private let loose: UnmatchedEntries
-  /// What speaks against all entries.
+  /// A reason to withhold all entries, if there is one.
   private var general: String?
   private let strays, proposed, proposedBatches, open, unknown: DatedAmounts
-  /// By entry at the bank, an unmatched one of the ledger that it makes up with others of its day.
+  /// Maps a bank entry to an unmatched ledger entry that equals its sum with other bank entries of
+  /// that day.
   private var batches: [Int: Dated] = [:]
   private let sameMoney: SameMoney
   private let similar: SimilarEntries
-  /// What the doubtful entries that the ledger has may repeat.
+  /// The bank entries that may be duplicates of doubtful entries which the ledger already has.
   private let repeated: DatedAmounts
   private let distant: DistantEntries
   /// The CSV files of which an entry is matched.
@@ -28,7 +29,8 @@ struct Withholding {
   private let breaksAgreement: Bool
   private let hasOppositeOpening: Bool
 
-  /// `wanted`: the candidates by date, with their places among the bank's entries.
+  /// Prepares the decisions. `wanted` has the candidate bank entries sorted by date, with their
+  /// indexes.
   init(_ result: Reconciliation, wanted: [Dated], distant: [Movement]) {
     let (bank, places) = (result.bank, Set(wanted.map(\.place)))
     (self.result, self.wanted, loose) = (result, wanted, UnmatchedEntries(result))
@@ -78,8 +80,8 @@ struct Withholding {
     }
   }
 
-  /// A match shows nothing if the opposite signs would give one too, as with a purchase and its
-  /// refund.
+  /// Returns the CSV files whose signs a match confirms. A match confirms nothing if the opposite
+  /// signs would match too, as with a purchase and its refund.
   private static func matchedFiles(of result: Reconciliation) -> Set<Int> {
     let doubtful: [BankItem] = result.bank.items.filter { $0.entry.unconfirmedFile != nil }
     let (atBank, inLedger) = (Set(doubtful.map(\.amount)), Set(result.ledger.map(\.amount)))
@@ -97,8 +99,8 @@ struct Withholding {
     return Set(scores.filter { $0.value > 0 }.keys)
   }
 
-  /// Whether the opening balances are about each other's negative, as when a card's file has what
-  /// is owed, and nothing is matched or was proposed before.
+  /// Returns whether the opening balances are about each other's negative, as when a card's file
+  /// has what is owed, and nothing is matched or was proposed before.
   private static func hasOppositeOpening(_ result: Reconciliation) -> Bool {
     guard let atBank = result.bank.opening, result.remainder.earlier != 0,
       result.unmatched.proposed.isEmpty
@@ -108,8 +110,8 @@ struct Withholding {
       && !result.items.contains { $0.status == .matched && !$0.bank.isEmpty }
   }
 
-  /// Why a wanted entry is withheld; nil if it is not. `isChecked`: a person has found that it is
-  /// new.
+  /// Returns why a wanted entry is withheld, or nil if it is not. `isChecked` means that a person
+  /// has found that it is new.
   func reason(at position: Int, isChecked: Bool) -> String? {
     guard general == nil, !isChecked else { return general }
     let one: Dated = wanted[position]
@@ -129,7 +131,7 @@ struct Withholding {
     return breaksAgreement ? "the closing balances agree without it" : nil
   }
 
-  /// Why the statements do not show an entry for certain.
+  /// Returns why the statements do not show an entry for certain.
   private func doubt(about one: Dated) -> String? {
     let item: BankItem = result.bank.items[one.place]
     if item.mayRepeat != nil
@@ -145,7 +147,7 @@ struct Withholding {
     return "no balance or match confirms the signs of its file; state them with --signs"
   }
 
-  /// An entry of the ledger with the same amount.
+  /// Returns an entry of the ledger with the same amount.
   private func equal(to one: Dated) -> Movement? {
     let (far, window) = (Matcher.transitDayCountMax, result.window)
     let details: BankDetails = result.bank.items[one.place].entry.details
@@ -158,8 +160,8 @@ struct Withholding {
     return found.map { result.ledger[$0.place] } ?? distant.entry(like: one, details)
   }
 
-  /// An entry that may include this one or be a part of it, although no sum shows that. The other
-  /// parts may be in another statement.
+  /// Returns an entry that may include this one or be a part of it, although no sum shows that. The
+  /// other parts may be in another statement.
   private func related(to one: Dated) -> Dated? {
     let (entry, window) = (result.bank.items[one.place].entry, result.window)
     let month: Int = max(window, Matcher.monthDayCount)
@@ -175,7 +177,8 @@ struct Withholding {
     ].lazy.compactMap(\.self).first
   }
 
-  /// Whether open items would explain the opening balances if the ledger had this entry already.
+  /// Returns whether open items would explain the opening balances if the ledger had this entry
+  /// already.
   private func explainsOpening(_ one: Dated) -> Bool {
     let rest: Int128 = result.remainder.earlier
     guard rest != 0, wanted.count <= Self.explainedCountMax else { return rest == one.amount }

@@ -1,13 +1,13 @@
 /// What a word in a bank's CSV file may be stated to mean.
 package enum WordMeaning: String, CaseIterable, Sendable {
-  /// In the column of directions.
+  /// The word gives the direction of an amount.
   case debit, credit
-  /// In the column of statuses.
+  /// The word gives the status of an entry.
   case booked, unbooked
-  /// In any column: the row moves money, states a balance, or is not read.
+  /// The word, in any column, marks its row as an entry, as a balance, or as one to skip.
   case entry, balance, skip
 
-  /// A word has at most one of these meanings.
+  /// The meanings that exclude each other, including this one.
   var alternatives: [WordMeaning] {
     switch self {
     case .debit, .credit: [.debit, .credit]
@@ -17,13 +17,15 @@ package enum WordMeaning: String, CaseIterable, Sendable {
   }
 }
 
-/// The words whose meaning is known or stated. Any other word is a question, and never a default.
+/// The words in a bank's CSV file whose meaning is built in or specified by the user. The meaning
+/// of other words is never guessed.
 struct BankWords {
-  /// What the texts of a row suggest that it is.
+  /// The kind of row that a row's texts suggest, such as a total or a balance.
   enum Label: Equatable {
     case plain, opening, closing
     case stated(WordMeaning)
-    /// A text has such a word. `isAlone`: it has nothing else that could name a party.
+    /// A text contains a word for a total or a balance. `isAlone` says that nothing else in it
+    /// could be a counterparty's name.
     case total(isAlone: Bool)
     case balance(isAlone: Bool)
   }
@@ -61,7 +63,7 @@ struct BankWords {
   private static let totals: Set<String> = set("total totals totale totaal subtotal sum summe")
   private static let balances: Set<String> = set(
     "balance bal saldo solde kontostand forward vortrag saldovortrag übertrag")
-  /// Words that may stand beside these without naming anything.
+  /// Words that may accompany those for totals and balances without naming a counterparty.
   private static let fillers: Set<String> = set(
     "as of at on per am vom zum au al for the period grand amount debits credits eur usd gbp chf")
 
@@ -77,7 +79,7 @@ struct BankWords {
     }
   }
 
-  /// A cell as it is compared.
+  /// Normalizes a cell for comparison.
   static func key(_ cell: [UInt8]) -> String { cell.bankText(byteCountMax: 100).lowercased() }
 
   /// The runs of letters at the beginning of a cell, in lower case.
@@ -88,13 +90,15 @@ struct BankWords {
     }
   }
 
-  /// A text without its numbers, which change from month to month; unless it has nothing else.
+  /// Returns a text without its numbers, which change from month to month. A text that has only
+  /// numbers is kept.
   static func label(_ cell: [UInt8]) -> String {
     let all: [String] = words(cell)
     return all.isEmpty ? key(cell) : all.joined(separator: " ")
   }
 
-  /// Whether the user has given a key this meaning, or one of its alternatives; otherwise nil.
+  /// Returns true if the user gave a word this meaning, false for a conflicting meaning, and nil
+  /// for none.
   func states(_ key: String, as meaning: WordMeaning) -> Bool? {
     meaning.alternatives.first { stated[$0]?.contains(key) == true }.map { $0 == meaning }
   }
@@ -115,7 +119,8 @@ struct BankWords {
     words(cell).prefix(4).contains(where: unbooked.contains)
   }
 
-  /// The label of a row, and the column that has it. `hasAmount`: it could be an entry.
+  /// Returns the label of a row, and the column that has it. `hasAmount` means that it could be an
+  /// entry.
   func label(of row: StatementTable.Row, hasAmount: Bool) -> (label: Label, place: Int?) {
     var found: (label: Label, place: Int?) = (.plain, nil)
     for (place, cell) in row.cells.enumerated() where !cell.isEmpty {
@@ -143,7 +148,7 @@ struct BankWords {
     if let place = named.prefix(3).firstIndex(where: {
       balances.contains($0) || $0.hasSuffix("saldo")
     }) {
-      // "Low balance fee" and "Interest on balance" name something else.
+      // Texts like "Low balance fee" and "Interest on balance" describe entries, and not balances.
       let isInside: Bool = place > 0 && (place < named.count - 1 || all.dropLast().last == "on")
       if !isInside { return .balance(isAlone: named.count == 1) }
     }
@@ -158,16 +163,16 @@ struct ColumnWords {
     let key: String
     let line: Int
     let written: [UInt8]
-    /// How many of its rows have an amount with a minus sign, and how many without.
+    /// The number of rows with this word whose amount is negative, and the number of the others.
     var negativeCount: Int = 0
     var positiveCount: Int = 0
   }
 
-  /// A column with more has free text.
+  /// A column with more distinct words than this is treated as free text.
   private static let countMax: Int = 200
 
   let place: Int
-  /// The first ones, in the order of the file.
+  /// The first distinct words, in the order of the file.
   private(set) var all: [Word] = []
 
   init(_ place: Int, of lines: [TableLine]) {
@@ -188,7 +193,7 @@ struct ColumnWords {
     }
   }
 
-  /// The number of rows whose words pass a test, by the signs of their amounts.
+  /// Returns the number of rows whose words pass a test, by the signs of their amounts.
   func counts(where isCounted: (String) -> Bool) -> (negative: Int, positive: Int, all: Int) {
     all.filter { isCounted($0.key) }.reduce((0, 0, 0)) {
       ($0.0 + $1.negativeCount, $0.1 + $1.positiveCount, $0.2 + $1.negativeCount + $1.positiveCount)

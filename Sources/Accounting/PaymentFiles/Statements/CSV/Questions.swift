@@ -35,20 +35,19 @@ struct Questions {
 
   private var all: [(usual: Bool?, refusal: FileFault)] = []
 
-  /// - Parameters:
-  ///   - stated: what the user has said.
-  ///   - usual: the plain meaning of the file's titles and words, which holds unless the balances
-  ///     prove the opposite. Nil if there is none.
-  ///   - line: where the question arises.
-  ///   - refusal: names the column, the value and the option that decides.
+  /// Registers an open choice about the file.
+  ///
+  /// `stated` is the user's answer, if any. `usual` is the ordinary meaning of the file's titles
+  /// and words, which holds unless the balances disprove it. `line` is where the question arises,
+  /// and `refusal` is the error message that names the column, the value and the deciding option.
   mutating func ask(stated: Bool?, usual: Bool? = nil, line: Int, _ refusal: String) -> Answer {
     if let stated { return .known(stated) }
     all.append((usual, FileFault(line: line, refusal)))
     return .asked(all.count - 1)
   }
 
-  /// Returns the one reading that may be accepted. It may contradict its balances, if no question
-  /// is open.
+  /// Returns the only acceptable interpretation of the file. If no question is open, it is returned
+  /// even if its balances do not add up.
   func decide(
     rowCount: Int, hasBalances: Bool, read: (Answers) throws(FileFault) -> Reading
   ) throws(FileFault) -> Reading {

@@ -5,9 +5,9 @@ struct TableLine {
   let row: StatementTable.Row
   var date, valueDate: Day?
   var amount, debit, credit, fee, balance: BankAmount?
-  /// Whether a word after ``amount``, such as CR, has given its sign.
+  /// Whether a word after ``amount``, such as CR, has given the row's sign.
   var isMarked: Bool = false
-  /// Whether a word stands for its date or its balance, and says that it is not booked.
+  /// Whether a word stands for the row's date or its balance, and says that it is not booked.
   var isPending: Bool = false
   var account, currency: String?
   var label: BankWords.Label = .plain
@@ -24,7 +24,7 @@ struct TableLine {
     }
   }
 
-  /// Whether it shows how the file writes its entries.
+  /// Whether the row may be an entry, and so can show how the file writes entries.
   var mayBeEntry: Bool { hasAmount && date != nil && !isBalanceOrSkipped }
 }
 
@@ -39,7 +39,7 @@ struct StatementCells {
   private var mark: DecimalMark?
   /// The currency of rows that name none.
   private(set) var currency: String?
-  /// Nil if the dates are the same in any order.
+  /// The order of day, month and year, or nil if every order gives the same dates.
   private var order: DateOrder?
   private var days: [[UInt8]: Day] = [:]
   private let words: BankWords
@@ -132,7 +132,7 @@ struct StatementCells {
     return line
   }
 
-  /// A row as an entry, without its amount.
+  /// Returns a row as an entry, without its amount.
   func entry(_ line: TableLine) -> BankEntry {
     let row: Row = line.row
     var entry: BankEntry = BankEntry(line: row.line)
@@ -154,7 +154,8 @@ struct StatementCells {
     return usualCurrencies[symbol] ?? given
   }
 
-  /// The only order of day and month under which all are dates. `dates`: with their first lines.
+  /// Returns the only order of day and month under which all dates are valid. `dates` pairs each
+  /// date with the line where it first appears.
   private static func order(of dates: [[UInt8]: Int]) throws(FileFault) -> DateOrder? {
     let sorted = dates.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }
     let readings = DateOrder.allCases.map { order in
@@ -164,8 +165,8 @@ struct StatementCells {
       )
     }
     var whole = readings.filter { !$0.days.contains(nil) }
-    // A short year may also come first, unless that scatters the entries over many years. Before
-    // points that is so rare that the other reading must scatter them.
+    // A two-digit year may also come first, unless that spreads the entries over many years. With
+    // dots as separators this is rare, so it is considered only if the other order spreads them.
     let yearFirst: [Day?] = sorted.map { WrittenDate.day($0.key, .ymd) }
     if let usual = whole.first, !yearFirst.contains(nil), whole.last?.order != .ymd {
       let spans: [Int] = [usual.days, yearFirst].map { $0.compactMap { $0?.number } }
@@ -176,7 +177,7 @@ struct StatementCells {
       }
     }
     guard let first = whole.first else {
-      // The reader of the rows names the date that does not fit.
+      // The invalid date is reported later, when its row is read.
       return readings.min { $0.days.count { $0 == nil } < $1.days.count { $0 == nil } }?.order
         ?? .dmy
     }
@@ -220,7 +221,7 @@ struct StatementCells {
     return Self.usualCurrencies[text] ?? text
   }
 
-  /// An amount, and what a word after it, such as DR, says.
+  /// Parses an amount, and the direction that a suffix such as DR gives it.
   private static func amount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool?)? {
     guard !cell.isEmpty else { return nil }
     let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed())
@@ -228,7 +229,7 @@ struct StatementCells {
     return AmountText(Array(cell.dropLast(isDebit == nil ? 0 : word.count))).map { ($0, isDebit) }
   }
 
-  /// Nil for a cell that is empty, or has a dash.
+  /// Parses the number in a cell, or returns nil if the cell is empty or a dash.
   private func number(_ field: StatementField, _ line: TableLine) throws(FileFault)
     -> (value: BankAmount, isMarked: Bool)?
   {

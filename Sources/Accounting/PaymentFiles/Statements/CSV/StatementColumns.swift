@@ -1,6 +1,6 @@
 import LedgerRecords
 
-/// What a column of a bank's CSV file has.
+/// The meaning of a column in a bank's CSV file.
 package enum StatementField: String, CaseIterable, Sendable {
   case date
   case valueDate = "value_date"
@@ -12,11 +12,12 @@ package enum StatementField: String, CaseIterable, Sendable {
   case balance, currency, account, status
   /// The payer's id of the payment.
   case reference
-  /// The bank's own.
+  /// The bank's own id of the entry.
   case id
   case party
 
-  /// The names that banks give it, as ``StatementColumns/word(_:)`` writes them; the best first.
+  /// The titles that banks use for this field, normalized by ``StatementColumns/word(_:)``, in
+  /// order of preference.
   fileprivate var names: String {
     switch self {
     case .date:
@@ -93,15 +94,15 @@ struct StatementColumns {
   }
 
   let separator: UInt8
-  /// Empty if the file has no header.
+  /// The column titles, which are empty if the file has no header.
   let titles: [String]
   private(set) var places: [StatementField: Int] = [:]
   /// The columns whose cells are the text of an entry.
   private(set) var texts: [Int] = []
   let count: Int
 
-  /// A line as a header, or as the first row if options give the columns by number. Nil unless it
-  /// has a date and an amount.
+  /// Returns a line as a header, or as the first row if options give the columns by number. Returns
+  /// nil unless it has a date and an amount.
   static func named(by line: [UInt8], separators: [UInt8], _ options: BankFileOptions) -> Self? {
     let all = separators.map { (separator: $0, cells: CSVRecord(line, separator: $0).cells) }
     for (separator, cells) in all where (2...1000).contains(cells.count) {
@@ -166,7 +167,7 @@ struct StatementColumns {
       && (places[.amount] != nil || places[.debit] != nil && places[.credit] != nil)
   }
 
-  /// The currency's code or symbol in the title of the first of these fields that has one.
+  /// Returns the currency's code or symbol in the title of the first of these fields that has one.
   func unit(of fields: [StatementField]) -> AmountUnit? {
     guard !titles.isEmpty else { return nil }
     return fields.compactMap { places[$0] }.lazy.compactMap { AmountUnit(titles[$0]) }.first
@@ -174,32 +175,32 @@ struct StatementColumns {
 
   func word(_ place: Int) -> String { titles.isEmpty ? "" : Self.word(titles[place]) }
 
-  /// A column in a message.
+  /// Returns the name of a column for an error message.
   func name(_ place: Int) -> String {
     let title: String = titles.dropFirst(place).first ?? ""
     return "column \(place + 1)" + (title.isEmpty ? "" : " (\(title.prefix(60)))")
   }
 
-  /// A column in an option: its title, if that is unique.
+  /// Returns how an option can name a column: by its title if that is unique.
   func argument(_ place: Int) -> String {
     let title: String = titles.dropFirst(place).first ?? ""
     let isUnique: Bool = titles.count { $0.lowercased() == title.lowercased() } == 1
     return isUnique && !title.isEmpty && Int(title) == nil ? title : "\(place + 1)"
   }
 
-  /// Whether a column has the title of a date.
+  /// Returns whether a column has the title of a date.
   func isDate(_ place: Int) -> Bool {
     Self.names.contains { [.date, .valueDate].contains($0.0) && $0.1.contains(word(place)) }
   }
 
   func isType(_ place: Int) -> Bool { word(place).hasSuffix("type") }
 
-  /// Whether a title is absent, or is like `D/H`.
+  /// Returns whether a title is absent, or is like `D/H`.
   func isAbbreviation(_ place: Int) -> Bool {
     titles.isEmpty || titles[place].isEmpty || titles[place].contains("/")
   }
 
-  /// Whether a column is not the one that describes the entries.
+  /// Returns whether another column than this one describes the entries.
   func isBesideDescription(_ place: Int) -> Bool {
     !["description", "text", "memo", "details", "category"].contains(word(place))
       && (texts.count > 1 || places[.party] != nil)
@@ -207,7 +208,8 @@ struct StatementColumns {
 
   var isNet: Bool { places[.amount].map { word($0).hasPrefix("net") } ?? false }
 
-  /// Whether the column of currencies stands beside a second amount, unless it follows the first.
+  /// Whether the currency column may belong to a second amount, as for a purchase abroad. It does
+  /// not if it directly follows the main amount.
   var mayHaveForeignCurrency: Bool {
     guard let place = places[.currency] else { return false }
     let names: [String] = Self.names.first { $0.0 == .amount }?.1.filter { $0.count > 5 } ?? []
@@ -227,7 +229,7 @@ struct StatementColumns {
     .map(argument)
   }
 
-  /// A name in small letters of ASCII, without its currency.
+  /// Normalizes a column title to lower-case ASCII, without its currency.
   static func word(_ name: String) -> String {
     let accented = zip("äöüéèêëàáâçíóúñå".unicodeScalars, "aoueeeeaaaciouna".unicodeScalars)
     var parts = name.prefix(100).lowercased().split { !$0.isLetter && !$0.isNumber }

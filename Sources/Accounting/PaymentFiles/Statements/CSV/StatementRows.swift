@@ -12,7 +12,7 @@ struct StatementRows {
 
   init(line: Int) { statement = ReadStatement(.csv, line: line) }
 
-  /// `gross`: its amount before the fee.
+  /// Adds an entry. `gross` is its amount before the fee.
   mutating func add(_ entry: BankEntry, at place: Int, gross: BankAmount, balance: BankAmount?) {
     statement.entries.append(entry)
     sums.add(gross, isBooked: entry.isBooked)
@@ -29,13 +29,14 @@ struct StatementRows {
     lastBalance = balance
   }
 
-  /// Takes a row with a balance alone as that of the entry above it. False if there is no balance.
+  /// Treats a row that has only a balance as the balance after the entry above it. Returns false if
+  /// the row has no balance.
   mutating func takeLast(balance: BankAmount?) -> Bool {
     if let last = rows.indices.last, rows[last].balance == nil { rows[last].balance = balance }
     return balance != nil
   }
 
-  /// The statement with the oldest entry first, and whether two balances enclose an entry.
+  /// Returns the statement with the oldest entry first, and whether two balances enclose an entry.
   func ordered() -> (statement: ReadStatement, isChecked: Bool) {
     let (read, dates) = (statement, rows.compactMap(\.date))
     var statement = read
@@ -79,10 +80,10 @@ struct StatementRows {
   }
 }
 
-/// What a row with a total may have: the sum of all entries, of the debits or of the credits.
+/// The sums that a total row may show: of all entries, of the debits or of the credits.
 struct EntrySums {
   private(set) var count: Int = 0
-  /// Of all entries, of those since the last total, and of the booked ones.
+  /// The sums of all entries, of the entries since the last total, and of the booked entries.
   private var sums: [(debits: BankAmount, credits: BankAmount)] = Array(
     repeating: (.zero, .zero), count: 3)
 
@@ -100,7 +101,7 @@ struct EntrySums {
   }
 }
 
-/// What the balances of rows say of those before and after them.
+/// Derives the opening and closing balances from the running balances of the rows.
 private struct RunningBalance {
   typealias Row = (line: Int, date: Day?, amount: BankAmount, balance: BankAmount?)
 
@@ -123,8 +124,8 @@ private struct RunningBalance {
     }
   }
 
-  /// For rows that a spreadsheet has sorted: each balance but the last is the one before some row.
-  /// Nil if that does not hold.
+  /// Chains rows that a spreadsheet has reordered, so that each balance but the last precedes some
+  /// row. Returns nil if they form no chain.
   init?(inAnyOrder rows: [Row]) {
     var counts: [BankAmount: Int] = [:]
     for row in rows {
@@ -135,7 +136,7 @@ private struct RunningBalance {
     let ends = counts.filter { $0.value != 0 }
     (opening, closing) = (ends.first { $0.value == -1 }?.key, ends.first { $0.value == 1 }?.key)
     guard ends.count == 2, opening != nil else { return nil }
-    // Fewer rows form some chain under other signs too.
+    // With fewer rows, the opposite signs could form a chain by chance.
     isChecked = rows.count > 3
   }
 }

@@ -20,7 +20,7 @@ struct StatementTable {
       var whole = try text.nextLine()
     {
       if whole.count == 5, whole.text.lowercased().hasPrefix("sep=") { separators = [whole[4]] }
-      // A spreadsheet quotes a title that it has wrapped.
+      // A spreadsheet puts quotes around a title that contains a line break.
       while whole.count(where: { $0 == 0x22 }) % 2 == 1, text.line < line + 4,
         separators.contains(where: { CSVRecord(whole, separator: $0).isOpen }),
         let more = try text.nextLine()

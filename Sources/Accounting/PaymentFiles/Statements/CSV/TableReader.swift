@@ -52,7 +52,7 @@ struct TableReader {
     columns.state(in: &layout)
     cells.state(in: &layout)
     signs.state(reading.answers, in: &layout)
-    // A layout must not confirm what this file has left open.
+    // The saved layout must not fix a choice that this file has left open.
     if !areSignsKnown { layout.signs = nil }
     if areSignsKnown, layout.signs == nil,
       lines.contains(where: { $0.debit != nil || $0.credit != nil })
@@ -124,7 +124,8 @@ struct TableReader {
     return groups
   }
 
-  /// Returns false for an amount without a date that the rows above it do not explain.
+  /// Adds a row. Returns false if it has an amount but no date, and is not a total of the rows
+  /// above it.
   private func take(
     _ place: Int, isAtEnd: Bool, _ answers: Questions.Answers, into rows: inout StatementRows
   ) throws(FileFault) -> Bool {
@@ -155,7 +156,7 @@ struct TableReader {
       }
       return true
     } else {
-      // Nothing says of which moment this balance is.
+      // The file does not say which moment this balance refers to.
       guard case .balance(let isAlone) = line.label,
         isAlone || isAtEnd || rows.sums.count == 0
       else { return false }
@@ -164,7 +165,8 @@ struct TableReader {
     return true
   }
 
-  /// A total must be the sum of the entries above it. A company may be called so too.
+  /// Returns whether a row is a total. Its amount must be the sum of the entries above it, because
+  /// a company may also be called "Total".
   private func isTotal(
     _ line: TableLine, of amount: BankAmount, isAtEnd: Bool, _ rows: StatementRows
   ) throws(FileFault) -> Bool {
@@ -184,8 +186,8 @@ struct TableReader {
 
   private static let sumDoubt: String = "has the sum of other rows, and may be no entry"
 
-  /// Whatever its words, a first or last row with the sum of all others may be a total, or the
-  /// closing balance that belongs to an opening one at the other end.
+  /// Throws if the first or last row has the sum of all others. Whatever its text, it may be a
+  /// total or a closing balance.
   private func requireNoSum(in rows: StatementRows) throws(FileFault) {
     let entries: [BankEntry] = rows.statement.entries.filter(\.isBooked)
     guard entries.count >= 3 || entries.count == 2 && rows.statement.opening != nil else { return }

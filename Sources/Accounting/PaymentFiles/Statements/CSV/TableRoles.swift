@@ -4,7 +4,7 @@ struct TableRoles {
   private let words: BankWords
   private var statusPlace: Int?
   private var isBooked: [[UInt8]: Questions.Answer] = [:]
-  /// By the text of rows that mention a balance.
+  /// For each row text that mentions a balance, whether such rows are balances or entries.
   private var isBalance: [String: Questions.Answer] = [:]
 
   init(
@@ -53,7 +53,7 @@ struct TableRoles {
 
   private func hasStatuses(_ column: ColumnWords) -> Bool {
     let title: String = columns.word(column.place)
-    // A part of an address.
+    // This "state" is part of an address, and not a status.
     if title == "state", column.all.allSatisfy({ $0.key.count <= 2 }) { return false }
     if column.place == columns.places[.status] || isTitled(column) { return true }
     let isUnbooked: Bool = column.all.contains { words.isBooked($0.key) == false }
@@ -69,7 +69,8 @@ struct TableRoles {
         || 2 * knownCount >= filledCount && columns.isBesideDescription(column.place))
   }
 
-  /// "New Balance" is also a shop. Among the entries it is taken for one, but not at their ends.
+  /// Registers a question for each row text that mentions a balance. "New Balance" is also a shop,
+  /// so such a row counts as an entry unless it is the first or last.
   private mutating func askBalances(_ lines: [TableLine], _ questions: inout Questions) {
     let dated: [Int] = lines.indices.filter { lines[$0].hasAmount && lines[$0].date != nil }
     let mentions: [Int] = dated.filter {
@@ -86,7 +87,7 @@ struct TableRoles {
     }
   }
 
-  /// The message for a row that may be no entry.
+  /// Returns the message for a row that may be no entry.
   func refusal(_ line: TableLine, _ doubt: String) -> String {
     let (cells, place): ([[UInt8]], Int) = (line.row.cells, labelPlace(of: line))
     let meanings: [WordMeaning] = (line.date == nil ? [] : [.entry]) + [.balance, .skip]
@@ -95,7 +96,8 @@ struct TableRoles {
       .joined(separator: " or ") + "."
   }
 
-  /// The message for a row with an amount and no date. It offers no word that entries have too.
+  /// Returns the message for a row with an amount and no date. It offers no word that entries have
+  /// too.
   func refusal(ofUndated line: TableLine, among lines: [TableLine]) -> String {
     let labels: Set<String> = Set(
       lines.lazy.filter(\.mayBeEntry).flatMap { $0.row.cells.map(BankWords.label) })

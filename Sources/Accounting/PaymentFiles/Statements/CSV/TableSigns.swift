@@ -1,9 +1,10 @@
-/// Gives the amounts of a bank's CSV file their signs, and takes off their fees.
+/// Determines the signs of the amounts in a bank's CSV file, and deducts their fees.
 struct TableSigns {
   private let columns: StatementColumns
   private let options: BankFileOptions
   private let words: BankWords
-  /// The column that may give the directions, and whether it does.
+  /// The index of the column that may distinguish debits from credits, and the question whether it
+  /// does.
   private var place: Int?
   private var isColumnUsed: Questions.Answer = .known(false)
   private var isDebit: [String: Questions.Answer] = [:]
@@ -78,7 +79,8 @@ struct TableSigns {
     guard let place = columns.places[field], let first = own.first else { return }
     let negative: [Int] = own.filter { amount(lines[$0])?.isNegative == true }
     let row: StatementTable.Row = lines[negative.first ?? first].row
-    // Reversals are the exception among debits and credits. Refunded fees need not be.
+    // Most debits and credits are not reversals, so the majority shows the usual sign. That does
+    // not hold for fees.
     let isOneSided: Bool = negative.isEmpty || negative.count == own.count
     let isClear: Bool =
       field != .fee && (2 * negative.count < own.count || 4 * negative.count >= 3 * own.count)
@@ -97,7 +99,7 @@ struct TableSigns {
 
   private func isNamed(_ column: ColumnWords) -> Bool { column.place == columns.places[.sign] }
 
-  /// Whether the column may say something that the amounts do not.
+  /// Returns whether the column may give directions that the amounts' signs do not.
   private func mayGiveDirections(_ column: ColumnWords) -> Bool {
     let keys: [String] = column.all.map(\.key).filter { !$0.isEmpty }
     // `Type` may have anything, but `Debit/Credit` has directions.
@@ -181,7 +183,7 @@ struct TableSigns {
     isNegated[field]?(answers) == true ? -(amount ?? .zero) : amount ?? .zero
   }
 
-  /// What a row adds to the balance, before its fee.
+  /// Returns what a row adds to the balance, before its fee.
   func amount(of line: TableLine, _ answers: Questions.Answers) -> BankAmount {
     guard line.debit ?? line.credit == nil else {
       return signed(line.credit, .credit, answers) - signed(line.debit, .debit, answers)
@@ -195,26 +197,27 @@ struct TableSigns {
     return isDebit(answers) || isNegativeCredit(answers) ? -amount : amount
   }
 
-  /// What the bank has taken besides the amount; negative if it has returned a fee.
+  /// Returns what the bank has taken besides the amount; negative if it has returned a fee.
   func fee(of line: TableLine, _ answers: Questions.Answers) -> BankAmount {
     areFeesSeparate(answers) ? signed(line.fee, .fee, answers) : .zero
   }
 
-  /// Whether the signs need no balance to confirm them. That holds if an option states them, and if
-  /// several rows all have a minus sign: as credits, they would be a card without any purchase.
+  /// Returns whether the signs need no balance to confirm them. That holds if an option states
+  /// them, and if several rows all have a minus sign: as credits, they would be a card without any
+  /// purchase.
   func areEvident(in lines: [TableLine]) -> Bool {
     let entries: [TableLine] = lines.filter(\.mayBeEntry)
     return options.signs != nil || options.words[.debit] ?? options.words[.credit] != nil
       || place == nil && entries.count >= 3 && entries.allSatisfy { $0.amount?.isNegative == true }
   }
 
-  /// What the user should know if no balance confirms it.
+  /// Returns a warning about an assumption that no balance has confirmed.
   func note(_ answers: Questions.Answers) -> String? {
     guard options.fees == nil, areFeesSeparate(answers) else { return nil }
     return "its fees are taken off its amounts. If these include them, say --fees included."
   }
 
-  /// Writes down what this file has shown, and nothing that it leaves open.
+  /// Stores in the options what this file has determined, and omits what it leaves open.
   func state(_ answers: Questions.Answers, in layout: inout BankFileOptions) {
     for (field, answer) in isNegated { layout.areNegative[field] = answer(answers) }
     if isNegated[.fee] != nil { layout.fees = areFeesSeparate(answers) ? .separate : .included }
