@@ -3,12 +3,13 @@ package import LedgerRecords
 import PlainText
 
 extension EventRow {
-  /// The row as a payment, if it is one.
+  /// Returns the row as a payment, if it is one.
   func payment(of operation: ClientOperation) -> PaymentDraft? {
     movement.map(operation.payment) ?? operation.payment(moved: moved)
   }
 
-  /// What was asked, for people, followed by the steps that the request does not state.
+  /// Describes the request in words, followed by any postings that the request itself does not
+  /// state.
   func text(_ record: Record, in records: borrowing RawSpan) throws(DecodeError) -> String {
     let text: String
     if let operation = try record.detailedOperation(in: records) {
@@ -33,7 +34,8 @@ extension EventRow {
 }
 
 extension TextLine {
-  /// Appends what the cells of a payment leave out: its type, original, position and value date.
+  /// Appends the details that a payment's cells lack: its type, the referenced operation, its
+  /// position in a group and its value date.
   package mutating func remarks(
     on row: EventRow, _ record: Record, in records: borrowing RawSpan
   ) throws(DecodeError) {
@@ -42,7 +44,7 @@ extension TextLine {
       append(", \(step.entry.type.name) of \(original.text)")
     }
     if let member = row.member { append(", member \(member)") }
-    // Other rows have these in their text.
+    // Rows other than payments already have these details in their text.
     guard row.movement != nil || record.isPayment && row.moved != nil else { return }
     append(row.content(of: operation).forceText)
     if let day = operation.valueDate { append(", dated \(day)") }

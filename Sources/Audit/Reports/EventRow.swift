@@ -9,37 +9,38 @@ package struct EventRow: Sendable {
     case whole
     /// A step that moved money. It is shown as a payment.
     case movement
-    /// The member of a group at this position, which moved no money.
+    /// The leg of a group at this position, which moved no money.
     case member(Int)
     /// The expiry of the hold with this id.
     case expiry(of: TransactionID)
   }
 
   package var part: Part
-  /// The credit of each step. Empty for a payment outside a group, and if the log was not replayed.
+  /// The credit of each step. It is empty for a payment outside a group, and if the log was not
+  /// replayed.
   package var steps: [NamedEntry]
   /// The minor units that a payment moved, if its record may not state them.
   package var moved: Int128?
 
-  /// By default, the event as its record states it.
+  /// Creates a row. With the defaults, it shows the event as its record states it.
   package init(_ part: Part = .whole, steps: [NamedEntry] = [], moved: Int128? = nil) {
     (self.part, self.steps, self.moved) = (part, steps, moved)
   }
 
-  /// The step of a movement; nil for other rows.
+  /// The step of a movement, or nil for other rows.
   package var movement: NamedEntry? { if case .movement = part { steps.first } else { nil } }
 
-  /// Its position in a group; nil if it is a whole operation.
+  /// The row's position in a group, or nil if it is a whole operation.
   package var member: Int? {
     if case .member(let place) = part { place } else { movement?.entry.step?.member }
   }
 
-  /// The part of an operation that it shows.
+  /// Returns the part of an operation that the row shows.
   package func content(of operation: ClientOperation) -> any OperationContent {
     member.map { operation.members[$0] } ?? operation.content
   }
 
-  /// A row for each movement, and with `showsAll` for each other member of a group, in order.
+  /// Returns a row for each movement, and with `showsAll` for each other leg of a group, in order.
   package func divided(_ operation: ClientOperation, showsAll: Bool) -> [EventRow] {
     let byMember = Dictionary(grouping: steps) { $0.entry.step?.member ?? 0 }
     return operation.members.indices.flatMap { place -> [EventRow] in
@@ -69,7 +70,7 @@ package struct EventRow: Sendable {
     if case .whole = part { return operation.write(to: &json, shown) }
     json.member("transaction_id", utf8: operation.id.bytes)
     if let original = content.references.first {
-      // In the content's own JSON, `member` is a position in the original.
+      // In the operation's own JSON, `member` is a position in the referenced group.
       json.members(ofSteps: steps, as: .number)
       json.member(original.mayBePayment ? "payment" : "hold", utf8: original.id.bytes)
       json.member("original_member", original.name.member)
@@ -91,7 +92,7 @@ package struct EventRow: Sendable {
 }
 
 extension Record {
-  /// Its operation, unless it is a plain payment or no client sent it.
+  /// Returns the row's operation, unless it is a plain payment or no client sent it.
   package func detailedOperation(in records: borrowing RawSpan) throws(DecodeError)
     -> ClientOperation?
   {
@@ -100,11 +101,11 @@ extension Record {
 }
 
 extension OperationContent {
-  /// The timeout that it gives a hold.
+  /// The timeout that the operation gives a hold.
   package var newTimeoutSeconds: UInt32? {
     (self as? HoldOperation)?.timeoutSeconds ?? (self as? AdjustHold)?.timeoutSeconds
   }
 
-  /// Whether its record has only the limit of an amount, which the ledger has chosen.
+  /// Whether the operation's record has only the limit of an amount, which the ledger has chosen.
   package var isBalancing: Bool { members.contains { $0.transfer?.balancing != nil } }
 }

@@ -6,28 +6,30 @@ package import PlainText
 package import SegmentLog
 import Trust
 
-/// Compares the stamps of a log with the clocks of outside witnesses.
+/// Compares the timestamps of a log with the clocks of outside witnesses.
 ///
 /// A cosignature carries the witness's time, and the events under it existed by then. That shows
 /// clocks that are fast even if all nodes agree. It cannot show slow ones, because a checkpoint may
 /// be cosigned at any later time.
 package struct WitnessClocks: Sendable {
-  /// How far a witness's clock may be behind true time by default, nanoseconds.
+  /// How far a witness's clock may be behind true time by default, in nanoseconds.
   package static let allowanceDefault: Int64 = 60_000_000_000
 
   /// The result for one witness.
   package struct Witness: Sendable {
     let name: String
     let allowance: Int64
-    /// Whether a key of the trust policy confirms its cosignatures.
+    /// Whether a key of the trust policy confirms the witness's cosignatures.
     let isVerified: Bool
-    /// Its checkpoints, each with the latest time at which it can have been cosigned.
+    /// The witness's checkpoints, each with the latest time at which it can have been cosigned.
     fileprivate var cosigned: [(checkpoint: LogCheckpoint, latest: Int64)] = []
-    /// Number of events whose stamps are certainly later than a cosignature that covers them.
+    /// The number of events whose timestamps are certainly later than a cosignature that covers
+    /// them.
     package fileprivate(set) var lateCount: Int = 0
-    /// The nodes that made these stamps.
+    /// The nodes that made these timestamps.
     package fileprivate(set) var lateNodes: Set<NodeID> = []
-    /// The one that is latest by most, with its distance in nanoseconds.
+    /// The event whose timestamp is furthest ahead of its cosignature, with that distance in
+    /// nanoseconds.
     fileprivate var worst: (sequence: EventSequence, node: NodeID, excess: Int64)?
 
     fileprivate func limit(of index: LogIndex) -> Int64 {
@@ -76,7 +78,7 @@ package struct WitnessClocks: Sendable {
     }
   }
 
-  /// Compares the stamps of one batch, or those of them whose corrected times are in a period.
+  /// Compares the timestamps of one batch, or those of them whose corrected times are in a period.
   package mutating func compare(
     _ header: BatchHeader, _ records: borrowing RawSpan, during period: Range<Int64>? = nil
   ) {
@@ -99,7 +101,8 @@ package struct WitnessClocks: Sendable {
     }
   }
 
-  /// Compares the stamps of a verified log. It reads only segments that can have a late stamp.
+  /// Compares the timestamps of a verified log. It reads only segments that can have a late
+  /// timestamp.
   mutating func compare(_ log: LogVerification) {
     var records: [UInt8] = []
     for segment in log.segments {

@@ -9,17 +9,17 @@ import SegmentLog
 package struct BooksEnd {
   /// The ledger's digest.
   package let digest: Digest256
-  /// The corrected time of the last batch, nanoseconds since 1970.
+  /// The corrected time of the last batch, in nanoseconds since 1970.
   package let time: Int64
-  /// Its hybrid time.
+  /// The last batch's hybrid time.
   package let hybridTime: Int64
   /// The currencies of the accounts with the name that was asked for.
   package let currencies: [Currency]
 }
 
 extension AgreedLog {
-  /// The calendar as of `limit`; nil if no event up to there has a value date, sets a zone or
-  /// closes days. Only zones and closings make it replay the log.
+  /// Returns the calendar as of batch `limit`, or nil if no event up to there has a value date,
+  /// sets a time zone or closes a period. The log is replayed only if it has zones or closings.
   package func calendar(through limit: LogIndex) throws(AuditError) -> BookCalendar? {
     var (last, isDated) = (LogIndex.zero, false)
     try forEachBatch(through: limit) { header, records in
@@ -40,8 +40,8 @@ extension AgreedLog {
     return calendar
   }
 
-  /// The trial balance of the certainly committed log. `through`: nil for the day of its end.
-  /// Returns nil if the currency does not exist.
+  /// Returns the trial balance of the certainly committed log. `through`: nil for the day of its
+  /// end. Returns nil if the currency does not exist.
   package func trialBalance(
     from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
   ) throws(AuditError) -> TrialBalance? {
@@ -125,7 +125,8 @@ extension AgreedLog {
       digest: ledger.state.digest, time: time, hybridTime: hybrid, currencies: currencies)
   }
 
-  /// Gives a statement's entries the references of their originals. Reads the log again for that.
+  /// Gives a statement's entries the references of the holds and payments that they refer to. This
+  /// reads the log again.
   package func addOriginalReferences(to statement: inout Statement) throws(AuditError) {
     let named = (statement.entries + statement.uncertain).filter { $0.original != nil }
     var expired: [EventSequence: TransactionID] = [:]
@@ -149,8 +150,8 @@ extension AgreedLog {
     statement.uncertain = statement.uncertain.map(completed)
   }
 
-  /// Reads the operations that are `named`, those at some events, and those that these refer to.
-  /// All are logged no later than `last`. `named` gets the ids that were found at the events.
+  /// Reads the operations at the given events, those whose names `named` returns, and those that
+  /// they refer to. All must be logged by `last`. `named` receives the ids found at the events.
   func originals(
     through last: EventSequence, at given: Set<EventSequence> = [],
     named: ([EventSequence: TransactionID]) -> [StepName]
@@ -180,6 +181,6 @@ extension AgreedLog {
     base.place(committed.next).map { $0.firstSequence.rawValue - 1 } ?? lastSequence.rawValue
   }
 
-  /// The hash of a batch, which covers all before it; nil if the log does not have it.
+  /// Returns the hash of a batch, which covers all before it, or nil if the log does not have it.
   package func hash(at index: LogIndex) -> Digest256? { base.place(index)?.hash }
 }

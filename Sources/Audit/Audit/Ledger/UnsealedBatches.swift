@@ -5,8 +5,8 @@ import Synchronization
 
 /// Finds batches in a segment without an index. A refund may name a payment there.
 final class UnsealedBatches: Sendable {
-  /// The segment that was read last, and for each batch with events its last one and what precedes
-  /// it.
+  /// A cache of the segment that was read last. For each batch with events, it has the last
+  /// sequence and the position before the batch.
   private struct Known {
     let id: SegmentID
     let segment: ScannedSegment
@@ -15,7 +15,7 @@ final class UnsealedBatches: Sendable {
 
   private let known = Mutex<Known?>(nil)
 
-  /// The batch with an event; nil if the segment does not have it.
+  /// Returns the batch with an event, or nil if the segment does not have it.
   func batch(
     containing sequence: EventSequence, of id: SegmentID,
     _ scanner: SegmentScanner<some LogFileSystem>

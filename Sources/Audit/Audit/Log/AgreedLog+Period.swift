@@ -2,8 +2,9 @@ package import Bytes
 import SegmentLog
 
 extension AgreedLog {
-  /// The first and the last batch up to `limit` that may have an event with one of these corrected
-  /// times; nil if none does. It reads only headers, and skips sealed segments of other times.
+  /// Returns the first and the last batch up to `limit` that may have an event with one of these
+  /// corrected times, or nil if none does. It reads only headers, and skips sealed segments of
+  /// other times.
   package func batches(during period: Range<Int64>, through limit: LogIndex) -> ClosedRange<
     LogIndex
   >? {
@@ -36,7 +37,7 @@ extension AgreedLog {
     return found
   }
 
-  /// The last batch before `index` that has changed the members.
+  /// Returns the last batch before `index` that has changed the members.
   package func lastMemberChange(before index: LogIndex) -> LogIndex? {
     base.memberChanges.last { $0 < index }
   }

@@ -72,7 +72,8 @@ package enum BackupProblem: Error, Sendable {
     }
   }
 
-  /// Whether other bytes of the segments may end it. A full disk would only fill again.
+  /// Whether downloading the segments again might fix the problem. That would not help with a full
+  /// disk.
   package var mayBeOfCopy: Bool {
     if case .audit(.file(let error)) = self { return error.isAbsent || error.isUnreadable }
     if case .audit = self { return !isOfNewerVersion }

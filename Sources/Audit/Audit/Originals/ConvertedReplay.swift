@@ -60,7 +60,7 @@ package struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
     }
   }
 
-  /// Returns whether the replay goes on after the segment.
+  /// Replays one segment, and returns whether to continue with the next.
   private mutating func replay(
     _ segment: ScannedSegment, sealing: Set<LogIndex>
   ) throws(AuditError) -> Bool {
@@ -97,7 +97,7 @@ package struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
     return true
   }
 
-  /// Returns false if the batch was not converted from format 1.
+  /// Applies a batch, or returns false if it was not converted from format 1.
   private mutating func apply(_ header: BatchHeader, _ records: [UInt8]) throws(AuditError) -> Bool
   {
     outcomes.removeAll(keepingCapacity: true)

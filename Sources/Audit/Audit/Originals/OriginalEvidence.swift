@@ -8,7 +8,7 @@ package struct OriginalEvidence {
   /// A node did not sync this file, so a crash can leave it empty or incomplete.
   package static let newestName = "newest.checkpoint"
 
-  /// The hard state; nil if the directory has none.
+  /// The hard state, or nil if the directory has none.
   package private(set) var hardState: FormatOneHardState?
   /// The checkpoints, with their signatures checked by the policy beside them.
   package let signed: SignedCheckpoints
@@ -37,8 +37,8 @@ package struct OriginalEvidence {
     if hardState == nil { throw .evidence("\(path): it has no valid copy of the node's votes") }
   }
 
-  /// What the checkpoints state about `log`. Throws if the log ends before a batch that these files
-  /// know to be committed.
+  /// Returns what the checkpoints state about `log`. Throws if the log ends before a batch that
+  /// these files know to be committed.
   package func statements(about log: OriginalLog, at directory: String) throws(UpgradeError)
     -> [FormatOneStatement]
   {

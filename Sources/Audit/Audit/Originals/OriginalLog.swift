@@ -8,11 +8,11 @@ package struct OriginalLog: Sendable {
   /// A segment and the path of its file.
   package typealias Segment = (id: SegmentID, path: String)
 
-  /// The log's cluster; nil if no file header is whole.
+  /// The log's cluster, or nil if no file header is whole.
   private(set) var cluster: ClusterID?
-  /// The last whole batch; zero if there is none.
+  /// The last whole batch, or zero if there is none.
   package private(set) var lastIndex = LogIndex.zero
-  /// Number of events.
+  /// The number of events.
   package private(set) var eventCount: UInt64 = 0
   /// Greatest commit index in a batch header.
   private(set) var commit = LogIndex.zero
@@ -21,7 +21,7 @@ package struct OriginalLog: Sendable {
   /// Remarks about the bytes of interrupted writes.
   package private(set) var notes: [String] = []
 
-  /// Reads the segments in order, and passes each converted batch to `visit`. `level`: the LZ4
+  /// Reads the segments in order, and passes each converted batch to `visit`. `level` is the LZ4
   /// level of these batches.
   package init(
     _ segments: [Segment], level: Int = 0, in files: some LogFileSystem, meter: ProgressMeter,
@@ -55,7 +55,7 @@ package struct OriginalLog: Sendable {
     }
   }
 
-  /// The segments in a directory, in order; none if it does not exist.
+  /// Returns the segments in a directory, in order, or none if it does not exist.
   package static func segments(in directory: String, _ files: some LogFileSystem)
     throws(UpgradeError)
     -> [Segment]
@@ -70,7 +70,7 @@ package struct OriginalLog: Sendable {
 /// What a footer or a signed checkpoint states about a log of format 1.
 package struct FormatOneStatement: Sendable {
   package let checkpoint: LogCheckpoint
-  /// The file that states it.
+  /// The footer's segment or the checkpoint's file.
   let path: String
 
   init(_ checkpoint: LogCheckpoint, path: String) {

@@ -16,8 +16,9 @@ struct OriginalsCheck: Sendable {
   private(set) var notes: [String] = []
   private let directory: String
 
-  /// Checks the originals in a data directory, a backup or an archive. Nil if it has none, or if
-  /// the converted log is not whole. Adds the checkpoints that it has proved to `translations`.
+  /// Checks the originals in a data directory, a backup or an archive. Returns nil if it has none,
+  /// or if the converted log is not whole. Adds the checkpoints that it has proved to
+  /// `translations`.
   init?(
     in data: String, log: LogVerification, journal: LogVerification?,
     _ translations: inout [LogCheckpoint: LogCheckpoint], _ files: some LogFileSystem,
@@ -128,7 +129,7 @@ struct OriginalsCheck: Sendable {
 }
 
 extension LogFault {
-  /// The fault of a log of format 1 whose first segment does not begin with batch 1.
+  /// Returns the fault of a log of format 1 whose first segment does not begin with batch 1.
   package static func missingStart(of first: OriginalLog.Segment) -> LogFault {
     LogFault(
       path: first.path, offset: 0, index: LogIndex(1),

@@ -3,7 +3,7 @@ package import SegmentLog
 
 /// Why a directory of format 1 cannot be converted.
 package enum UpgradeError: Error, Sendable {
-  /// The log or the journal is damaged or cut, or does not match a footer or a checkpoint.
+  /// The log or the journal is corrupted or cut, or does not match a footer or a checkpoint.
   case fault(LogFault)
   /// The hard state, a checkpoint or the policy was changed. The text names the file.
   case evidence(String)
@@ -15,7 +15,7 @@ package enum UpgradeError: Error, Sendable {
   case partOf(String, whole: String)
   /// The directory of segments does not begin with the log's first batch.
   case withoutStart(String)
-  /// The place for the originals is taken.
+  /// The directory in which the original files would be kept already exists.
   case originalsExist(String)
   /// Files cannot be renamed between this directory and its parent.
   case otherFileSystem(String)

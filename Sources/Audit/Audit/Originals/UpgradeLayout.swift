@@ -1,6 +1,6 @@
 package import SegmentLog
 
-/// The places of the files while a directory is converted.
+/// The paths that are used while a directory is converted.
 ///
 /// Everything new is first written to `upgrade.partial`, which has `new/` with the converted files
 /// and `format-1/` for the originals. Until it is renamed to `upgrade.ready`, no original has
@@ -24,8 +24,8 @@ package enum UpgradeLayout {
     "\(evidence)/policy", BackupLayout.checkpointName, BackupLayout.policyName,
   ]
 
-  /// Whether this entry of one of the ``folders`` moves to the originals. The private key stays,
-  /// and so does what no node wrote, such as `lost+found`.
+  /// Returns whether this entry of one of the ``folders`` moves to the originals. The private key
+  /// stays, and so does what no node wrote, such as `lost+found`.
   package static func isOriginal(_ name: String) -> Bool {
     name.utf8.prefix { (0x30...0x39).contains($0) }.count == 20
       || name.hasPrefix(OriginalEvidence.newestName)
@@ -38,23 +38,23 @@ package enum UpgradeLayout {
 /// node that shares the archive finds the original also after another node was converted.
 package struct ArchiveLink {
   private static let stagedMark = ".upgrade-"
-  /// Leads to the log's directory from `new/log` in the staging directory.
+  /// The relative path to the log's directory from `new/log` in the staging directory.
   private static let fromStaging = "../../../\(UpgradeLayout.log)/"
-  /// Leads to the log's directory from `format-1/log`.
+  /// The relative path to the log's directory from `format-1/log`.
   private static let fromOriginals = "../../\(UpgradeLayout.log)/"
 
   /// The link's content: an absolute path, or one relative to the log's directory.
   package let target: String
   private let log: String
 
-  /// The link `name` in the directory `log`; nil if that is a file.
+  /// Creates the link `name` in the directory `log`. Returns nil if that is a file.
   package init?(_ name: String, in log: String, _ files: some LogFileSystem) throws(FileError) {
     guard SegmentID(fileName: name) != nil, let target = try files.linkTarget("\(log)/\(name)")
     else { return nil }
     (self.target, self.log) = (target, log)
   }
 
-  /// The link for which ``stagedTarget(_:)`` gave `staged`, and the staged file's path.
+  /// Returns the link for which ``stagedTarget(_:)`` gave `staged`, and the staged file's path.
   package static func staged(_ staged: String, log: String) -> (link: ArchiveLink, path: String) {
     let own = staged.hasPrefix("/") ? staged[...] : staged.dropFirst(fromStaging.count)
     let end = own.ranges(of: stagedMark).last?.lowerBound ?? own.endIndex
@@ -73,15 +73,16 @@ package struct ArchiveLink {
   /// The content of the link among the originals.
   package var keptTarget: String { target.hasPrefix("/") ? kept : Self.fromOriginals + kept }
 
-  /// Where the converted segment is written. `owner` tells nodes apart that share the archive.
+  /// Returns where the converted segment is written. `owner` tells nodes apart that share the
+  /// archive.
   package func stagedPath(_ owner: UInt64) -> String { "\(path)\(Self.stagedMark)\(owner)" }
 
-  /// The content of the link in the staging directory.
+  /// Returns the content of the link in the staging directory.
   package func stagedTarget(_ owner: UInt64) -> String {
     "\(target.hasPrefix("/") ? "" : Self.fromStaging)\(target)\(Self.stagedMark)\(owner)"
   }
 
-  /// Whether the archive's file is still the original, and not a converted one or missing.
+  /// Returns whether the archive's file is still the original, and not a converted one or missing.
   package func holdsOriginal(_ files: some LogFileSystem) throws(FileError) -> Bool {
     // An error of reading is thrown here: `OtherVersion` would say nil.
     _ = try files.openIfPresent(path)?.read(at: 0, count: SegmentHeader.byteCount)
@@ -89,7 +90,7 @@ package struct ArchiveLink {
     return true
   }
 
-  /// The path of the original: where it is kept, if another node has moved it there.
+  /// Returns the path of the original: where it is kept, if another node has moved it there.
   package func originalPath(_ files: some LogFileSystem) throws(FileError) -> String {
     guard try !holdsOriginal(files), try files.openIfPresent(keptPath) != nil else { return path }
     return keptPath

@@ -1,8 +1,8 @@
 package import LedgerRecords
 import Bytes
 
-/// Finds the operations that concern an account, in the order of the log. A capture, a void or a
-/// refund names no account: it concerns those of its original.
+/// Finds the operations that concern an account, in the order of the log. A capture, void or refund
+/// names no account, and concerns those of the operation that it refers to.
 package struct AccountTrail {
   /// The operations and members so far that concern the account, and their groups. A busy account
   /// has millions, so only randomly keyed 64-bit hashes of their names are kept.
@@ -12,8 +12,8 @@ package struct AccountTrail {
 
   package init() {}
 
-  /// Whether the next record concerns the account with this name. `isFirst`: false if an earlier
-  /// record has its id, so that later ones cannot refer to it.
+  /// Returns whether the next record concerns the account with this name. `isFirst` is false if an
+  /// earlier record has its id, so that later ones cannot refer to it.
   package mutating func follows(
     _ client: ClientRecord, _ record: Record, of name: [UInt8], in records: borrowing RawSpan,
     isFirst: Bool = true

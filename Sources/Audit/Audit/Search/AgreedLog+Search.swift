@@ -7,14 +7,14 @@ import Reports
 import SegmentLog
 
 extension AgreedLog {
-  /// The first or the last `limit` operations of the certainly committed log that match, in that
-  /// order. Replays the log, and keeps the operations in memory that can pass on a searched text.
+  /// Returns the first or last `limit` matching operations of the committed log. It replays the
+  /// log, and remembers the operations whose searched reference or metadata later ones can inherit.
   func operations(matching filter: OperationFilter, limit: Int, newestFirst: Bool)
     throws(AuditError) -> [FoundEvent]
   {
     let texts = Set(filter.clauses.joined().filter(\.isText))
     var (found, originals) = ([FoundEvent](), Originals())
-    // Whether these match depends on the accounts of the operations that they refer to.
+    // Whether these operations match depends on the accounts of the operations that they refer to.
     var undecided: [(decided: DecidedOperation, event: FoundEvent)] = []
     var relaxed: OperationFilter = filter
     relaxed.clauses.removeAll { $0.contains(where: \.isOfAccount) }
@@ -110,8 +110,8 @@ extension AgreedLog {
 }
 
 extension SegmentSearch {
-  /// The account that was searched, if expiries of its holds may belong among the found events.
-  /// `lacksOlder`: the search has not reached its earliest operations.
+  /// Returns the account that was searched, if expiries of its holds may belong among the found
+  /// events. `lacksOlder`: the search has not reached its earliest operations.
   func accountWithExpiries(_ subject: SearchSubject, _ found: [FoundEvent], lacksOlder: Bool)
     -> [UInt8]?
   {
@@ -131,7 +131,8 @@ extension FoundEvent {
     return operation?.members.contains { $0.newTimeoutSeconds != nil } ?? false
   }
 
-  /// Whether its record alone would mislead: it has a limit instead of its amount, or is an expiry.
+  /// Whether the event's record alone would mislead: it has a limit instead of its amount, or is an
+  /// expiry.
   var needsReplay: Bool {
     let bytes = record
     guard let first = try? Record(firstOf: bytes.span.bytes) else { return false }

@@ -10,7 +10,7 @@ package struct EventRowReader {
 
   package init() {}
 
-  /// The row of the next event, which the ledger has just applied.
+  /// Returns the row of the next event, which the ledger has just applied.
   package mutating func row(
     of event: AppliedEvent, in records: borrowing RawSpan, _ ledger: borrowing LedgerState
   ) -> EventRow {
@@ -40,7 +40,7 @@ package struct EventRowReader {
 }
 
 extension EventRow {
-  /// The row of an operation that the ledger has just applied or rejected.
+  /// Creates the row of an operation that the ledger has just applied or rejected.
   package init(_ event: AppliedEvent, _ ledger: borrowing LedgerState) {
     self.init(
       steps: event.hasEntries ? ledger.entries(of: event).filter { $0.entry.side == .credit } : [],

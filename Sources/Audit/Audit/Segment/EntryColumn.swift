@@ -10,8 +10,8 @@ struct EntryColumn: Sendable {
   /// Adds an entry's cell.
   let add: @Sendable (BookEntry, ArrowTable) -> Void
 
-  /// The fields of the layout, and the exact forms of times and amounts. The minor units of the
-  /// released amounts follow the times, and those of a later amount follow that amount.
+  /// All columns: the layout's fields, plus exact integer forms of times and amounts. For released
+  /// amounts those follow the times, and for newer ones they follow the amount.
   static let all: [EntryColumn] = {
     let fields: [EntryField] = EntryLayout.arrow.fields
     let later: ArraySlice<EntryField> = fields.drop { $0 != .latest }.dropFirst()

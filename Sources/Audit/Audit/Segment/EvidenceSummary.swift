@@ -4,7 +4,8 @@ package import PlainText
 package import SegmentLog
 import Trust
 
-/// What lies beside a log, for a program that joins the findings of single segments.
+/// Summarizes the signed checkpoints beside a log, for a program that combines the audits of single
+/// segments.
 package enum EvidenceSummary {
   /// Verifies the signatures of the checkpoints beside the log in `directory`, and finds the last
   /// batch that is known to be committed. Of the segments it reads only the last two.

@@ -5,9 +5,9 @@ import Ledger
 package import Reports
 package import SegmentLog
 
-/// What is wanted of one segment.
+/// The options for auditing a single segment.
 package struct SegmentRequest: Sendable {
-  /// The file of its claims; nil if there is none.
+  /// The file of the segment's claims, or nil if there is none.
   package var claimsPath: String?
   /// The first batch of the next segment, if the log has one.
   package var successor: LogIndex?
@@ -22,13 +22,13 @@ package struct SegmentRequest: Sendable {
   /// A sealed segment without a corrected time in this range is not read.
   package var times = Int64.min...Int64.max
 
-  /// No tables, of the whole segment.
+  /// Creates a request that reads the whole segment and writes no tables.
   package init() {}
 }
 
 /// Checks every byte of one segment, replays it from its claims, and writes tables.
 package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
-  /// Rows from which a table is written.
+  /// A table is flushed once it has this many rows.
   private static var rowCountPreferred: Int { 1 << 16 }
 
   private let files: FileSystem
@@ -161,7 +161,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     }
   }
 
-  /// Fills the tables of the joins.
+  /// Fills the tables with which Spark checks the claims of all segments against each other.
   private mutating func fill(
     from state: borrowing LedgerState, after last: BatchHeader
   ) throws(AuditError) {

@@ -3,24 +3,24 @@ import Evidence
 import Ledger
 package import SegmentLog
 
-/// What a segment needs of the log before it, to be replayed alone. Nothing proves it but the joins
-/// over all segments (`SegmentClaims.md` of `Ledger`).
+/// The parts of the earlier ledger state that a segment needs to be replayed on its own. They are
+/// only proven by a comparison across all segments; see `SegmentClaims.md` in `Ledger`.
 package struct SegmentClaims: Sendable {
-  /// The name of their directory in a backup or an archive.
+  /// The name of the directory with the claims in a backup or an archive.
   package static let directoryName = "claims"
   private static let magic = Array("SPCLAIM1".utf8)
   private static let suffix = ".claims"
-  /// A longer file is taken for damaged, and is not read.
+  /// A longer file is taken for corrupted, and is not read.
   private static let byteCountMax: UInt64 = 2 << 30
 
-  /// The last batch that they are for. A segment that is not sealed may have grown since.
+  /// The last batch that the claims cover. An unsealed segment may have grown since.
   let lastIndex: LogIndex
   /// The tree over the events before the segment.
   let tree: MerkleFrontier
-  /// See `LedgerState.claims()`.
+  /// The encoded ledger state, from `LedgerState.claims()`.
   let ledger: [UInt8]
 
-  /// The names of each segment's claims among those in a directory, ascending:
+  /// Returns the names of each segment's claims among those in a directory, ascending:
   /// `FIRST-LAST.claims`.
   package static func bySegment(_ names: [String]) -> [SegmentID: [String]] {
     var found: [SegmentID: [String]] = [:]
@@ -32,7 +32,7 @@ package struct SegmentClaims: Sendable {
     return found
   }
 
-  /// Stores them in a directory.
+  /// Stores the claims in a directory.
   func write(
     for segment: SegmentID, to directory: String, in files: some LogFileSystem
   ) throws(FileError) {
@@ -52,8 +52,8 @@ package struct SegmentClaims: Sendable {
 }
 
 extension SegmentClaims {
-  /// Reads a file. Without a path they are those of a log's first segment, which needs nothing.
-  /// Throws a `FileError` or a `DecodeError`.
+  /// Reads claims from a file. Without a path, it creates the empty claims of a log's first
+  /// segment. Throws a `FileError` or a `DecodeError`.
   init(at path: String?, in files: some LogFileSystem) throws {
     guard let path else {
       self.init(lastIndex: LogIndex(.max), tree: .empty, ledger: [])
@@ -78,8 +78,8 @@ extension SegmentClaims {
 }
 
 extension LedgerCheck {
-  /// Begins a segment with a ledger that has only its claims. Nil if they are of another place in
-  /// the log.
+  /// Starts a segment with a ledger that contains only its claims. Returns nil if they belong to
+  /// another position in the log.
   init?(
     _ segment: ScannedSegment, from claims: SegmentClaims, directory: String,
     marking: Set<LogIndex>, seed: UInt64, listsEntries: Bool = false

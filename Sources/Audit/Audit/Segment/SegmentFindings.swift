@@ -79,7 +79,8 @@ struct SegmentFindings {
     ]
   }
 
-  /// What a checkpoint and a log must have in common, as texts to compare. Null is not known.
+  /// Returns what a checkpoint and a log must have in common, as texts to compare. Null is not
+  /// known.
   static func tokens(
     _ last: EventSequence, _ hash: Digest256, _ root: Digest256?,
     _ ledger: (digest: Digest256, members: MembersReference?)?, _ outcomes: OutcomeTreeHead?
@@ -91,7 +92,8 @@ struct SegmentFindings {
     ]
   }
 
-  /// A root does not determine the hashes from which it was made.
+  /// Returns a comparable text for a Merkle tree's state. Its root alone would not determine the
+  /// subtree hashes.
   private static func token(_ tree: MerkleFrontier) -> String {
     var writer = ByteWriter()
     tree.encode(into: &writer)

@@ -154,7 +154,7 @@ struct EventRows {
     let sequence: UInt64
     let stamp: Stamp
     let id: [UInt8]?
-    /// Nil for an expiry.
+    /// The event's operation, or nil for an expiry.
     let operation: ClientOperation?
     let isPlain: Bool
   }
@@ -170,7 +170,8 @@ struct EventRows {
     table.text(code.isRejection ? "rejected" : code.name)
     table.text(code.isRejection ? code.name : nil)
     table.number(outcome.original > .zero ? outcome.original.rawValue : nil)
-    // What it did if that is one step, or else what a payment asked for.
+    // Show the operation's posting if it made exactly one, and otherwise the payment that was
+    // requested.
     let asked = made.isEmpty ? operation?.content.asPayment : nil
     let step = made.count == 2 ? made.first : nil
     let sender = step?.sender ?? asked?.sender

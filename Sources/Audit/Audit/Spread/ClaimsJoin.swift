@@ -2,10 +2,10 @@ import Bytes
 import Ledger
 import SegmentLog
 
-/// A `ChainedFact` by the SHA-256 of its parts, so that the join, which takes one segment at a
-/// time, neither allocates nor frees.
+/// A `ChainedFact` with its parts replaced by their SHA-256. The fixed size keeps allocations out
+/// of the join, which is serial.
 private struct Link {
-  /// Stands for an opening or a closing that is absent.
+  /// The placeholder for a value that did not exist before or after the segment.
   static let absent = Digest256.zero
 
   let key, opening, closing: Digest256
@@ -18,16 +18,19 @@ private struct Link {
   }
 }
 
-/// What a segment that was replayed from its claims has used of the ledger, and has left.
+/// The ledger state that a segment assumed when it was replayed from its claims, and the state that
+/// it left behind.
 struct SegmentUse {
   fileprivate let opening, closing: [[UInt8]]?
   fileprivate var accounts: [Link] = []
-  /// `isOwn`: the event is in the segment, so no earlier one can have used its steps.
+  /// The holds and payments that the segment used. `isOwn` marks those made in this segment, which
+  /// no earlier segment can have used.
   fileprivate var steps: [(fact: Link, isOwn: Bool)] = []
-  /// The ids of earlier segments, and those that were found absent.
+  /// The transaction ids that the segment took from earlier segments, and those that it looked up
+  /// and found absent.
   let ids: [IDRow]
 
-  /// `ledger` has applied the segment that begins with the event `first`.
+  /// Collects the state from `ledger`, which has applied the segment that starts at event `first`.
   init(_ ledger: borrowing LedgerState, from first: EventSequence) {
     (opening, closing) = (ledger.openingHead?.parts.map(\.bytes), ledger.head.parts.map(\.bytes))
     ids = ledger.soughtIDs
@@ -36,27 +39,28 @@ struct SegmentUse {
   }
 }
 
-/// Compares what segments have used with what earlier ones have left (`SegmentClaims.md` of
-/// `Ledger`). It takes them from the last to the first, so it keeps only what is still unproven.
+/// Checks that the state which each segment assumed is the state that earlier segments left; see
+/// `SegmentClaims.md` in `Ledger`. It processes segments from last to first, so it keeps only the
+/// assumptions that are still unproven.
 struct ClaimsJoin {
   /// The first event of each segment.
   private let firsts: [EventSequence]
-  /// How the segment that was taken last opens.
+  /// The ledger head that the most recently processed segment assumed at its start.
   private var head: [[UInt8]]?
-  /// By key, the opening in the earliest segment so far.
+  /// For each account, the state that the earliest processed segment assumed at its start.
   private var accounts: [Digest256: Digest256] = [:]
   private var steps: [Digest256: Digest256] = [:]
-  /// For each segment, what later ones know of its ids.
+  /// For each segment, the claims that later segments make about its transaction ids.
   private var known: [[IDRow]]
 
-  /// `firsts`: the first event of each segment.
+  /// Creates an empty join. `firsts` has the first sequence of each segment.
   init(firsts: [EventSequence]) {
     self.firsts = firsts
     known = Array(repeating: [], count: firsts.count)
   }
 
-  /// Takes the segment before the last one taken. Returns what later segments know of its ids,
-  /// which the caller must prove; nil if it has not left what they have used.
+  /// Processes the next earlier segment. Returns the claims of later segments about its ids, which
+  /// the caller must prove, or nil if its final state is not what they assumed.
   mutating func take(_ use: SegmentUse, at position: Int) -> [IDRow]? {
     guard head == nil || head == use.closing else { return nil }
     head = use.opening
@@ -79,7 +83,8 @@ struct ClaimsJoin {
     return known[position]
   }
 
-  /// After the first segment: whether all was absent before its first use.
+  /// Whether every remaining assumption is that something did not exist yet. This must hold once
+  /// the first segment is processed.
   var beginsEmpty: Bool {
     [accounts, steps].allSatisfy { $0.values.allSatisfy { $0 == Link.absent } }
   }

@@ -12,9 +12,9 @@ final class NoveltyBuckets: Sendable {
     init(_ files: TemporaryFiles) { claims = Mutex(SpilledArray(files)) }
   }
 
-  /// Number of buckets, and most parts into which one is divided at once.
+  /// The number of buckets, and most parts into which one is divided at once.
   static let countMax = 32
-  /// Number of claims that a thread collects for a bucket before it takes the lock.
+  /// The number of claims that a thread collects for a bucket before it takes the lock.
   private static let pieceCount = 1 << 10
 
   private let buckets: [Bucket]
@@ -22,8 +22,8 @@ final class NoveltyBuckets: Sendable {
   private let seed: UInt64
   private let heldCountMax: Int
 
-  /// `seed` is unknown to clients. `heldCountMax`: most claims that are checked together; each
-  /// takes 40 bytes.
+  /// Creates empty buckets. `seed` must be unknown to clients. At most `heldCountMax` claims of 40
+  /// bytes each are checked in memory at once.
   init(
     _ files: TemporaryFiles, seed: UInt64, count: Int = countMax,
     holding heldCountMax: Int = 1 << 20
@@ -56,13 +56,13 @@ final class NoveltyBuckets: Sendable {
     if let failure { throw failure }
   }
 
-  /// Whether the claims in a bucket agree with each other. Empties it.
+  /// Returns whether the claims in a bucket agree with each other. Empties it.
   func isConsistent(bucket place: Int) throws(AuditError) -> Bool {
     let claims = buckets[place].claims.withLock { all in
       defer { all = SpilledArray(files) }
       return all
     }
-    // Another function than the one that chose the bucket.
+    // Use a different hash function than the one that chose this bucket.
     let next = seed &* 0x9e37_79b9_7f4a_7c15 &+ 1
     if claims.count > heldCountMax, let parts = try divide(claims, seed: next) {
       for part in parts.buckets.indices where try !parts.isConsistent(bucket: part) { return false }
@@ -71,7 +71,8 @@ final class NoveltyBuckets: Sendable {
     return IDNovelty.areConsistent(try claims.elements(0..<claims.count), seed: next)
   }
 
-  /// Nil if all stay together, as those of one id do, however many they are.
+  /// Splits a bucket further. Returns nil if all claims land in one part, as those of a single id
+  /// always do.
   private func divide(
     _ claims: SpilledArray<IDNovelty>, seed: UInt64
   ) throws(AuditError) -> NoveltyBuckets? {

@@ -7,9 +7,9 @@ import Synchronization
 
 /// The replays of all segments of a log, from claims that were proven.
 struct ProvenReplay {
-  /// In the log's order.
+  /// The result of each segment, in the order of the log.
   var results: [SegmentResult] = []
-  /// The ledger's digest and the members after the last one.
+  /// The ledger's digest and the cluster's members after the last segment.
   var digest = Digest256.zero
   var members: [ClusterMember]?
   var closedThrough: Day?
@@ -23,19 +23,19 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   private let scanner: SegmentScanner<Files>
   private let directory: String
   private let ids: [SegmentID]
-  /// For each segment, the file of its claims; nil for the first one.
+  /// For each segment, the file of its claims, or nil for the first one.
   private let claimsPaths: [String?]
   private let marking: Set<LogIndex>
   private let meter: ProgressMeter
   private let novelties: NoveltyBuckets
-  /// Its results are in the order of the join: the last segment first.
+  /// The join and the results so far, which start with the last segment.
   private let joined: Mutex<(join: ClaimsJoin, proven: ProvenReplay)>
   /// For each segment, signalled when the one after it has left the join.
   private let turns: [ThreadSemaphore]
   private let hasGivenUp = Atomic(false)
 
-  /// Nil unless there are several threads and segments, and all but the first have claims.
-  /// Precondition: the log begins with its first event.
+  /// Prepares the replay, or returns nil unless there are several threads and segments, and all but
+  /// the first have claims. Precondition: the log begins with its first event.
   init?(
     _ ids: [SegmentID], in directory: String, _ plan: SpreadPlan, marking: Set<LogIndex>,
     _ files: Files, _ scanner: SegmentScanner<Files>, _ meter: ProgressMeter
@@ -57,7 +57,8 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     turns = ids.map { _ in ThreadSemaphore() }
   }
 
-  /// Nil if a segment has a fault, or a claim could not be proven. Call it once.
+  /// Runs the replay, at most once. Returns nil if a segment has a fault or a claim could not be
+  /// proven.
   func run() -> ProvenReplay? {
     turns.last?.signal()
     spread(ids.count) { [self] number in try replay(ids.count - 1 - number) }
@@ -68,7 +69,7 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     return proven
   }
 
-  /// Calls `work` with the numbers below `count`, ascending, until one call fails.
+  /// Calls `work` with the numbers below `count`, in ascending order, until one call fails.
   private func spread(_ count: Int, _ work: @escaping @Sendable (Int) throws -> Bool) {
     let numbers = Mutex((0..<count).makeIterator())
     let take: @Sendable () -> Void = { [self] in
@@ -84,7 +85,7 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   /// Replays a segment, and joins it with the later ones. Returns whether all agrees.
   private func replay(_ position: Int) throws -> Bool {
     var next = position > 0 ? turns[position - 1] : nil
-    // After a failure too, so that no thread waits forever.
+    // Signal after a failure too, so that no thread waits forever.
     defer { next?.signal() }
     let successor = ids.dropFirst(position + 1).first
     guard let segment = try scanner.open(ids[position], successor: successor) else { return false }
@@ -129,8 +130,8 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     return try prove(known, of: ledger.state, absent: use.ids.filter { $0.role == .absent })
   }
 
-  /// Whether a segment's new ids are as later segments know them. Adds them, and those that it
-  /// found absent, to ``novelties``.
+  /// Returns whether the ids that a segment introduced match what later segments claim about them.
+  /// It also adds them, and the ids that it found absent, to ``novelties``.
   private func prove(
     _ known: [IDRow], of ledger: borrowing LedgerState, absent: [IDRow]
   ) throws(AuditError) -> Bool {

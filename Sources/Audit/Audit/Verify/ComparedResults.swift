@@ -45,7 +45,7 @@ final class ComparedResults: DerivedFileStorage {
   private let path: @Sendable (ClosedRange<EventSequence>) -> String
   private let state = Mutex<(open: Comparison?, fault: LogFault?)>((nil, nil))
 
-  /// The results in the data directory of a log; nil if it has none.
+  /// Creates the results in the data directory of a log. Returns nil if it has none.
   convenience init?(ofLog directory: String, in files: some LogFileSystem) {
     guard directory.hasSuffix("/log") else { return nil }
     let data = String(directory.dropLast("/log".count))

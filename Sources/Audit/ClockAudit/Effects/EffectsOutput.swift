@@ -24,7 +24,7 @@ extension [Currency: MoneyEffects] {
     }
   }
 
-  /// For example `10.00 USD not moved, 5.00 EUR also reserved`.
+  /// The sums as text, such as `10.00 USD not moved, 5.00 EUR also reserved`.
   fileprivate var text: String {
     sorted { $0.key < $1.key }.flatMap { currency, sums in
       sums.parts.filter { $0.minorUnits != 0 }.map {
@@ -66,7 +66,7 @@ extension OperationEffects: JSONObject {
 }
 
 extension OrderEffects {
-  /// The line of the verdict.
+  /// Returns the summary line about the effects.
   func sentence(_ whatIf: WhatIfReport?) -> String {
     let clocks: String = whatIf.map { " with \($0.clocksText)" } ?? ""
     let count: Int = operations.changedCount
@@ -132,7 +132,8 @@ extension OrderEffects {
       })
   }
 
-  /// The operations, and the money in each of the first eight currencies, by the supposed error.
+  /// Plots of the changed operations, and of the money in the first eight currencies, against the
+  /// simulated clock error.
   var plots: [LinePlot] {
     func plot(
       _ title: String, _ unit: String, _ names: [String], _ values: (OperationEffects) -> [Double]

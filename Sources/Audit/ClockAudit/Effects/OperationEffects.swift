@@ -15,7 +15,7 @@ struct MoneyEffects: Hashable, Sendable {
 
 /// An operation whose result is different in another order.
 struct ChangedOperation: Sendable {
-  /// The first of these differences that the operation has.
+  /// The kind of difference. If several apply, the first case counts.
   enum Change: String, CaseIterable, Sendable {
     case rejected, accepted, amount, date
   }
@@ -25,26 +25,26 @@ struct ChangedOperation: Sendable {
   let type: String
   let change: Change
   let outcomes: (log: OutcomeCode, other: OutcomeCode)
-  /// Nil where it has no postings.
+  /// The operation's booking date in each order, or nil where it has no postings.
   let dates: (log: Day?, other: Day?)
   let money: [Currency: MoneyEffects]
-  /// What happens to it in the other order, as a clause.
+  /// What happens to the operation in the other order, as a clause.
   var reason: String = ""
 }
 
 /// How another order changes the results of all operations. A request and its retries count once.
 struct OperationEffects: Sendable {
-  /// The search for the cause is slow, so it is done only for so many listed operations.
+  /// The search for the cause is slow, so it is done only for this many listed operations.
   private static let explainedCountMax: Int = 1000
 
-  /// Number of operations with another position.
+  /// The number of operations with another position.
   private(set) var movedCount: Int = 0
   private(set) var counts: [ChangedOperation.Change: Int] = [:]
   private(set) var money: [Currency: MoneyEffects] = [:]
   /// The first changed operations, by their kind of change and then in the log's order.
   private(set) var affected: [ChangedOperation] = []
   let expiryCounts: (log: Int, other: Int)
-  /// Number of accounts with another final balance.
+  /// The number of accounts with another final balance.
   let finalBalanceCount: Int
 
   var changedCount: Int { counts.values.reduce(0, +) }
@@ -142,7 +142,8 @@ extension Reordering {
       dates: dates(of: index), money: money)
   }
 
-  /// `rejected`: the earlier operations that only the other order rejects.
+  /// Explains why an operation's result differs. `rejected` has the earlier operations that only
+  /// the other order rejects.
   fileprivate func reason(
     for changed: ChangedOperation, _ index: Int, _ rejected: Set<TransactionID>, searches: Bool
   ) -> String {

@@ -17,7 +17,7 @@ package struct AffectedByOrder: Sendable {
   /// The sender's balance right after the payment, in minor units, in the log's order and in the
   /// other order.
   package let senderBalances: (log: Int128, other: Int128)
-  /// The receiver's balance, in the same way.
+  /// The receiver's balance right after the payment, in both orders.
   package let receiverBalances: (log: Int128, other: Int128)
 }
 
@@ -27,25 +27,26 @@ package struct OrderEffects: Sendable {
   package let order: TimelineOrder
   /// The effects on operations of all types.
   let operations: OperationEffects
-  /// The same at each share of the supposed clock errors, in thousandths; empty without any.
+  /// The effects at each fraction of the simulated clock errors, in thousandths. It is empty
+  /// without `--what-if`.
   fileprivate(set) var doses: [(permille: Int, effects: OperationEffects)] = []
-  /// Number of plain payments with another position in that order.
+  /// The number of plain payments with another position in that order.
   package private(set) var movedCount = 0
-  /// Number of plain payments that are accepted in only one of the two orders.
+  /// The number of plain payments that are accepted in only one of the two orders.
   package private(set) var acceptanceCount = 0
-  /// Number of plain payments after which the sender or the receiver has another balance.
+  /// The number of plain payments after which the sender or the receiver has another balance.
   package private(set) var balanceCount = 0
   /// The first affected payments in the log's order. Those that differ in acceptance precede those
   /// that differ only in a balance.
   package private(set) var affected: [AffectedByOrder] = []
   /// The last event that was compared if later ones did not fit into memory; otherwise nil.
   package fileprivate(set) var stoppedAfter: EventSequence?
-  /// Number of operations that were compared.
+  /// The number of operations that were compared.
   let comparedCount: Int
-  /// Number of operations outside the period that lie among these in the log and have moved.
+  /// The number of operations outside the period that lie among these in the log and have moved.
   let movedOutsideCount: Int
 
-  /// Number of accounts with another final balance.
+  /// The number of accounts with another final balance.
   package var finalBalanceCount: Int { operations.finalBalanceCount }
 
   fileprivate init(_ both: Reordering, order: TimelineOrder, listed: Int) {
@@ -83,7 +84,7 @@ package struct OrderEffects: Sendable {
 
 extension AgreedLog {
   /// Applies the log's operations in the order of another time, and compares the results with the
-  /// log's. It takes as many of the scope's batches as fit into the options' memory. `start`: the
+  /// log's. It takes as many of the scope's batches as fit into the options' memory. `start` is the
   /// time from which a supposed clock drifts.
   func effects(
     _ options: SkewOptions, in scope: SkewScope, start: Int64
@@ -103,7 +104,7 @@ extension AgreedLog {
         }
         return .proceed
       }
-      // The results of two replays, the order, and the ledger of the second replay.
+      // Reserve memory for the results of two replays, the order, and the second replay's ledger.
       let byteCount: Int =
         operations.byteCount + 220 * operations.count + 100 * log.postingCount
         + 400 * log.accounts.keys.count

@@ -13,9 +13,9 @@ struct RecordedOperations: Sendable {
     let stamp: Stamp
     let correctedMin: Int64
     let lastSequence: EventSequence
-    /// Number of operations up to its end.
+    /// Number of operations up to the batch's end.
     let end: Int
-    /// Its records that change the rules, the zone or the members.
+    /// The batch's records that change the rules, the zone or the members.
     let changes: [UInt8]
     /// The first hold that was past its deadline, but that the leader had not expired yet.
     let overdue: StepID?
@@ -23,7 +23,7 @@ struct RecordedOperations: Sendable {
 
   /// The last event before the first batch.
   private(set) var before: EventSequence = .zero
-  /// The corrected times of the operations that count; nil for all. The batches at the ends of a
+  /// The corrected times of the operations that count, or nil for all. The batches at the ends of a
   /// period have others too, which are applied but not reported.
   var period: Range<Int64>?
   private var bytes: [UInt8] = []
@@ -40,12 +40,12 @@ struct RecordedOperations: Sendable {
   var count: Int { sequences.count }
   var byteCount: Int { bytes.count + 16 * count + MemoryLayout<Batch>.stride * batches.count }
 
-  /// Whether an operation belongs to the report.
+  /// Returns whether an operation belongs to the report.
   func isCounted(_ index: Int) -> Bool {
     period?.contains(stamp(index).correctedNanoseconds) ?? true
   }
 
-  /// Makes the batch after this ledger the first one.
+  /// Starts the recording at the batch that follows this ledger's state.
   mutating func begin(after ledger: borrowing LedgerState) {
     before = ledger.lastSequence
     noteNextExpiry(of: ledger)
@@ -111,7 +111,7 @@ struct RecordedOperations: Sendable {
     read(index) { try ClientRecord($0, in: $1)?.operation(in: $1) }
   }
 
-  /// The number of the batch that has an operation in the log, from 0.
+  /// Returns the number of the batch that has an operation in the log, from 0.
   func batch(of index: Int) -> Int { partition(batches.count) { batches[$0].end <= index } }
 
   /// For each batch, the number of operations up to its end in another order.
@@ -142,7 +142,7 @@ struct RecordedOperations: Sendable {
   }
 
   /// Applies the operations to the ledger before them, in the order of these indexes. Each batch
-  /// keeps its stamp and its changes of rules.
+  /// keeps its timestamp and its changes of rules.
   ///
   /// The log's expiries do not fit another order, in which other holds are open. So they are made
   /// again before each batch, as a leader would. Where the log's leader was late, this one is too:
@@ -190,9 +190,8 @@ struct RecordedOperations: Sendable {
     }
   }
 
-  /// A record for a replay. A closing may name an event, and a replay numbers its events
-  /// differently.
-  /// `batchEnds`: the replay's last sequence after each number of batches so far.
+  /// Returns a record for a replay. A closing may name an event, and a replay numbers its events
+  /// differently. `batchEnds` are the replay's last sequence after each number of batches so far.
   private func record(_ index: Int, batchEnds: [EventSequence]) -> ArraySlice<UInt8> {
     let logged: ArraySlice<UInt8> = bytes[offsets[index]..<offsets[index + 1]]
     guard logged[offsets[index] + Record.headerByteCount - 1] == EventKind.closePeriod.rawValue,

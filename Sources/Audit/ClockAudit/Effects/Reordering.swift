@@ -21,12 +21,12 @@ struct Reordering {
   private(set) var other: ReplayResults
   /// The position of each operation in the other order.
   private(set) var positions: [Int]
-  /// The other time at each of these positions, nanoseconds since 1970.
+  /// The other time at each of these positions, in nanoseconds since 1970.
   private(set) var times: [Int64]
   /// For each batch, the number of positions up to its end.
   let batchEnds: [Int]
 
-  /// Replays the operations. `error`: the nanoseconds that are added to the time of an operation.
+  /// Replays the operations. `error` is the nanoseconds that are added to the time of an operation.
   init(
     _ operations: RecordedOperations, _ log: ReplayResults, by order: TimelineOrder,
     from opening: OpeningLedger,
@@ -34,7 +34,7 @@ struct Reordering {
   ) throws(AuditError) {
     (self.operations, self.log, other) = (operations, log, ReplayResults(like: log))
     var isWrong: [Bool] = []
-    // Reports on plain payments have always exchanged the batches of all payments.
+    // For compatibility, reports on plain payments let all payments move between batches.
     let judgesRawClocks: Bool = order == .raw && !log.all.allSatisfy(\.isPayment)
     var keys: [Key] = (0..<operations.count).map { index in
       let stamp: Stamp = operations.stamp(index)
@@ -80,20 +80,20 @@ struct Reordering {
     keys = ordered
   }
 
-  /// Number of accounts with another final balance.
+  /// The number of accounts with another final balance.
   var finalBalanceCount: Int {
     (0..<Int32(log.accounts.keys.count)).count { log.balance($0) != other.balance($0) }
   }
 
-  /// The nearest operation that changes sides with this one, and with that changes the funds of an
-  /// account in the given direction. The search ends after 100,000 operations on each side.
+  /// Returns the nearest operation that swaps order with this one, and thereby changes an account's
+  /// funds in the given direction. The search ends after 100,000 operations on each side.
   func overtaken(by index: Int, funding account: AccountKey, gains: Bool) -> Int? {
     let account: Int32 = log.accounts.number(of: account)
     func matches(_ near: Int) -> Bool {
       guard positions.indices.contains(near),
         (near < index) != (positions[near] < positions[index])
       else { return false }
-      // Its postings in the order in which it comes first.
+      // Use the other operation's postings from the order in which it comes first.
       let postings = near < index ? log.postings(at: near) : other.postings(at: positions[near])
       return postings.contains {
         gains == (near > index)

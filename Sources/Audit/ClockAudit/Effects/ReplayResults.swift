@@ -22,7 +22,7 @@ final class AccountNumbers {
 struct ReplayResults {
   /// What an operation moved, reserved or released between two accounts.
   struct Posting: Equatable {
-    /// Negative if it lowers a hold.
+    /// The amount, which is negative if the posting lowers a hold.
     let minorUnits: Int128
     let sender: Int32
     let receiver: Int32
@@ -32,17 +32,17 @@ struct ReplayResults {
   }
 
   struct Result {
-    /// Of a plain payment: the balances right after it, in minor units.
+    /// For a plain payment: the balances right after it, in minor units.
     var balances: (sender: Int128, receiver: Int128) = (0, 0)
-    /// Its event in this replay.
+    /// The operation's event in this replay.
     let sequence: EventSequence
-    /// Of a retry: the event that it repeats.
+    /// For a retry: the event that it repeats.
     let original: EventSequence
     let firstPosting: Int
-    /// The number of its value date, or −1.
+    /// The number of the operation's value date, or −1.
     var valueDate: Int32 = -1
     let code: OutcomeCode
-    /// The member that a group was rejected for.
+    /// The position of the leg that caused a group's rejection.
     let member: UInt8
     let isPayment: Bool
   }
@@ -56,7 +56,7 @@ struct ReplayResults {
   private var calendar: BookCalendar = BookCalendar()
   /// The number in `accounts` for each of the ledger's numbers, or −1.
   private var numbers: [Int32] = []
-  /// Nil for an account that has no entry in this replay.
+  /// The latest balance of each account, or nil if it has no entry in this replay.
   private var balances: [Int128?] = []
   /// The calendar before the first batch.
   private var openingCalendar: BookCalendar = BookCalendar()
@@ -81,7 +81,7 @@ struct ReplayResults {
     while let event = events.next(in: records, of: ledger) { calendar.take(event, in: records) }
   }
 
-  /// Makes the batch after this ledger the first one.
+  /// Starts the results at the batch that follows this ledger's state.
   mutating func begin(after ledger: borrowing LedgerState) {
     openingCalendar = calendar
     for one in ledger.balances() where one.minorUnits != 0 {
@@ -152,7 +152,7 @@ struct ReplayResults {
     }
   }
 
-  /// The latest balance of an account, in minor units.
+  /// Returns the latest balance of an account, in minor units.
   func balance(_ account: Int32) -> Int128 {
     (account < balances.count ? balances[Int(account)] : nil) ?? accounts.openings[
       accounts.keys[Int(account)]] ?? 0
@@ -163,13 +163,13 @@ struct ReplayResults {
     return postings[all[position].firstPosting..<end]
   }
 
-  /// The position whose result the client receives: for a retry, that of the first request.
+  /// Returns the position whose result the client receives: for a retry, that of the first request.
   func firstRequest(of position: Int) -> Int {
     guard all[position].code == .duplicate else { return position }
     return partition(position) { all[$0].sequence < all[position].original }
   }
 
-  /// The day on which an operation is booked, if it was received at `time`.
+  /// Returns the day on which an operation is booked, if it was received at `time`.
   func date(at position: Int, time: Int64) -> Day {
     let given: Day? = all[position].valueDate >= 0 ? Day(Int(all[position].valueDate)) : nil
     return calendar.day(of: all[position].sequence, time: time, valueDate: given)

@@ -1,7 +1,7 @@
 import HeapModule
 
-/// Entries that came too late for the order of their source, but before a later one was shown.
-/// They still get their place among the merged entries.
+/// Holds timeline entries that arrived too late for their source's sort window, but can still be
+/// inserted into the merged output in order.
 struct LateEntries<Element: TimelineElement> {
   private static var countMax: Int { 1 << 20 }
 
@@ -9,7 +9,7 @@ struct LateEntries<Element: TimelineElement> {
   /// The last entry that was shown in order.
   private var last: Element?
 
-  /// Keeps an entry. Returns false if its place has passed.
+  /// Stores an entry. Returns false if a later entry has already been shown.
   mutating func add(_ element: Element) -> Bool {
     guard last.map({ $0 < element }) ?? true, waiting.count < Self.countMax else { return false }
     waiting.insert(element)

@@ -6,15 +6,16 @@ struct Outage: Sendable {
   static let silenceNanosecondsMin: Int64 = 25_000_000_000
   /// A node's journal follows the log closely, but its last second may not be on disk.
   private static let journalLagNanosecondsMax: Int64 = 3_000_000_000
-  /// Most outages of a node that are taken from its stamps, and from its journal.
+  /// The maximum number of outages of a node that are taken from its timestamps, and from its
+  /// journal.
   static let countMax: Int = 200
 
   let node: NodeID
-  /// Corrected time, nanoseconds since 1970.
+  /// Corrected time, in nanoseconds since 1970.
   let times: ClosedRange<Int64>
 
-  /// The long gaps between the stamps of each node, and the restarts in its journal. `isWhole`:
-  /// whether the journals were read to their ends.
+  /// Returns the long gaps between the timestamps of each node, and the restarts in its journal.
+  /// `isWhole` says whether the journals were read to their ends.
   static func all(_ clocks: [NodeClock], _ journals: [NodeJournal], isWhole: Bool) -> [Outage] {
     let end: Int64 = clocks.compactMap(\.shown.last?.sample.corrected).max() ?? 0
     return clocks.flatMap { clock -> [Outage] in
@@ -27,7 +28,7 @@ struct Outage: Sendable {
       for next in anchors {
         defer { previous = next }
         guard next.process != previous?.process ?? 0, gaps.count < countMax else { continue }
-        // A node that was killed may have stamps in the log after the end of its journal.
+        // A node that was killed may have timestamps in the log after the end of its journal.
         let epoch: UInt32 = journal?.processes[next.process].first?.epoch ?? 0
         let stamp: SkewSample? = clock.shown.last { $0.sample.epoch < epoch }?.sample
         if let start = [stamp?.corrected, previous?.moment.corrected].compactMap(\.self).max() {

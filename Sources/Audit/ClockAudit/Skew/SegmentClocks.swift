@@ -6,23 +6,24 @@ import HybridTime
 package import PlainText
 package import SegmentLog
 
-/// What the stamps of one segment say about each node's clock.
+/// What the timestamps of one segment say about each node's clock.
 package struct SegmentClocks: SegmentClockFigures {
   private final class Node {
-    /// By value, how many stamps have it.
+    /// A histogram of the timestamps' clock offsets.
     var offsets: [Int64: Int64] = [:]
-    /// The same of the bounds.
+    /// A histogram of the timestamps' error bounds.
     var bounds: [Int64: Int64] = [:]
     var statuses: [ClockStatus: Int64] = [:]
     var epochs: Set<UInt32> = []
-    /// Of plain payments, and of all operations; empty without a tolerance.
+    /// The tolerance results for plain payments and for all operations. It is empty without a
+    /// tolerance.
     var parts: [Part] = []
   }
 
   private struct Part {
     let subject: SkewSubject
     var report: ToleranceReport
-    /// Whether its first event is outside the tolerance.
+    /// Whether the node's first event is outside the tolerance.
     var beginsOutside = false
 
     mutating func take(_ record: Record, _ stamp: Stamp, _ sequence: EventSequence) {
@@ -32,7 +33,7 @@ package struct SegmentClocks: SegmentClockFigures {
     }
   }
 
-  /// Most violations of a node that are listed for a segment.
+  /// The maximum number of violations of a node that are listed for a segment.
   private static let violationCountMax = 1000
 
   private let tolerance: ClockTolerance?
@@ -40,12 +41,12 @@ package struct SegmentClocks: SegmentClockFigures {
 
   package init(tolerance: ClockTolerance?) { self.tolerance = tolerance }
 
-  /// Takes the stamps of a batch.
+  /// Takes the timestamps of a batch.
   package mutating func take(_ header: BatchHeader, _ records: borrowing RawSpan)
     throws(DecodeError)
   {
     var (cursor, sequence) = (RecordCursor(records), header.firstSequence)
-    // Most records have the reading of the one before.
+    // Most records have the same clock reading as the previous one.
     var run: (stamp: Stamp, node: Node, count: Int64)?
     while let record = try cursor.next(in: records) {
       let stamp = try record.stamp(in: records)
@@ -80,7 +81,7 @@ package struct SegmentClocks: SegmentClockFigures {
     node.epochs.insert(stamp.reading.epoch)
   }
 
-  /// How many stamps of a node have an offset, or a bound.
+  /// Writes the histograms of each node's offsets and error bounds.
   package func fill(_ table: ArrowTable) {
     for (id, node) in nodes.sorted(by: { $0.key < $1.key }) {
       for (figure, counts) in [("offset_ns", node.offsets), ("bound_ns", node.bounds)] {
@@ -94,7 +95,7 @@ package struct SegmentClocks: SegmentClockFigures {
     }
   }
 
-  /// The other figures, for each node.
+  /// The figures apart from the histograms, for each node.
   package var json: [JSONMembers] {
     nodes.sorted { $0.key < $1.key }.map { id, node in
       let statuses = ClockStatus.allCases.compactMap { status in

@@ -5,19 +5,19 @@ import SegmentLog
 
 /// The part of a log that a skew report covers.
 struct SkewScope: Sendable {
-  /// How far beyond a period the journals are read, nanoseconds. Time servers' responses from then
-  /// still narrow its bounds.
+  /// How far beyond a period the journals are read, in nanoseconds. Time servers' responses from
+  /// then still narrow its bounds.
   private static let journalMargin: Int64 = 120_000_000_000
 
-  /// The corrected times of the events that count; nil for all.
+  /// The corrected times of the events that count, or nil for all.
   let period: Range<Int64>?
   /// The first and the last batch that may have such events. `last` is zero if there is none.
   let first: LogIndex
   let last: LogIndex
   /// The voters before the first batch.
   var voters: [NodeID] = []
-  /// The corrected times at which equal parts of its time begin; not empty. Earlier stamps belong
-  /// to the first part.
+  /// The corrected times at which equal parts of the scope's time begin; not empty. Earlier
+  /// timestamps belong to the first part.
   var partStarts: [Int64] = [0]
 
   var journalPeriod: Range<Int64>? {
@@ -34,7 +34,7 @@ struct SkewScope: Sendable {
 }
 
 extension AgreedLog {
-  /// The batches up to `limit` that a report with these options reads.
+  /// Returns the batches up to `limit` that a report with these options reads.
   func scope(of options: SkewOptions, through limit: LogIndex) throws(AuditError) -> SkewScope {
     var (first, last) = (base.firstIndex, limit)
     if let period = options.period {

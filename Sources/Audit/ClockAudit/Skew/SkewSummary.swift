@@ -24,7 +24,8 @@ extension SkewReport {
     return findings.count <= room ? [] : Array(findings.dropFirst(room - 1))
   }
 
-  /// One line each is left for the tolerance and for the hint at `--details`.
+  /// The number of summary lines for findings. Two are reserved for the tolerance and the hint
+  /// about `--details`.
   private var roomForFindings: Int { Self.summaryLineCountMax - 2 - conclusions.count }
 
   /// One line about each clock and witness, and about what was not checked. Violations come first.
@@ -52,7 +53,7 @@ extension SkewReport {
     return (lines + steps + verdict.notChecked).map { "Clocks: \($0)" }
   }
 
-  /// One sentence for each step whose clock is known.
+  /// One sentence for each clock step that can be attributed to a specific clock.
   private var steps: [String] {
     syncLog.events.compactMap { event in
       let found: (clock: String, size: Int64)? =

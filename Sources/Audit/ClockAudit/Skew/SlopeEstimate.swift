@@ -1,7 +1,7 @@
 /// The drift of a system clock: the common slope of least-squares lines through its offset over
 /// corrected time, from one reading (Welford 1962). Each step of either clock begins a new line.
 struct SlopeEstimate: Sendable {
-  /// The stamps since the last step.
+  /// The timestamps since the last clock step.
   private struct Run: Sendable {
     let first: SkewSample
     var last: SkewSample
@@ -14,11 +14,12 @@ struct SlopeEstimate: Sendable {
   private var numerator: Double = 0
   private var denominator: Double = 0
   private var squaredBounds: Double = 0
-  /// Stamps beyond the first of each run, and the seconds that the runs last.
+  /// Timestamps beyond the first of each run, and the seconds that the runs last.
   private var freeCount: Int = 0
   private var seconds: Double = 0
 
-  /// Takes the node's next stamp. Only one that refers to a shared time says anything about drift.
+  /// Takes the node's next timestamp. Only one that refers to a shared time says anything about
+  /// drift.
   mutating func take(_ sample: SkewSample) {
     guard sample.isComparable else { return run = nil }
     var run: Run = Run(first: sample, last: sample)
@@ -42,8 +43,8 @@ struct SlopeEstimate: Sendable {
     self.run = run
   }
 
-  /// Parts per billion, which are nanoseconds per second. Nil if there are fewer than three stamps
-  /// or they span less than one second.
+  /// Parts per billion, which are nanoseconds per second. It is nil if there are fewer than three
+  /// timestamps or they span less than one second.
   ///
   /// Each offset is right to within its bound. So the slope is right to within the length of the
   /// vector of bounds, divided by that of the times (the Cauchy–Schwarz inequality).

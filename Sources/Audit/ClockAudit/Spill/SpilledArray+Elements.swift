@@ -1,13 +1,14 @@
 import Audit
 
-/// Single elements. In this target the compiler specializes these loops for each type.
+/// Element-wise access. It is defined in this target so that the compiler can specialize the loops
+/// for each type.
 extension SpilledArray {
   mutating func append(_ element: Element) throws(AuditError) {
     newest.append(element)
     if newest.count >= heldCountMax { try write() }
   }
 
-  /// The elements of a range, one after the other; the last one first if `isReversed`.
+  /// Returns the elements of a range, one after the other; the last one first if `isReversed`.
   func reader(_ range: Range<Int>? = nil, isReversed: Bool = false) -> Reader {
     Reader(array: self, rest: range ?? 0..<count, isReversed: isReversed)
   }
@@ -26,7 +27,7 @@ extension SpilledArray {
       self.isReversed = isReversed
     }
 
-    /// The next element; nil at the end.
+    /// Returns the next element, or nil at the end.
     @inline(__always)
     mutating func next() throws(AuditError) -> Element? {
       if place == piece.count {

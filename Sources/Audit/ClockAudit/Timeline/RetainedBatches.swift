@@ -3,16 +3,17 @@ import Reports
 
 /// The position of a waiting event's record, and the event's outcome.
 struct HeldEvent: BitwiseCopyable, Sendable {
-  /// Position of the batch among the retained ones.
+  /// The position of the batch among the retained ones.
   var slot: Int32
   var bodyStart: Int32
   var bodyEnd: Int32
   var kindNumber: UInt8
   var outcome: UInt8
-  /// Where its batch has its rows. It has none there if its record says everything.
+  /// The index of the event's first row in its batch's rows. An event whose record has all details
+  /// needs no row there.
   var firstRow: Int32 = 0
   var rowCount: Int32 = 0
-  /// Whether a client has sent it.
+  /// Whether a client has sent the event.
   var isOperation: Bool = false
 }
 
@@ -24,7 +25,7 @@ struct RetainedBatches {
     var isCommitted = false
     var isJournal = false
     var rows: [EventRow] = []
-    /// Number of events still waiting, plus one while the batch is being read.
+    /// The number of events still waiting, plus one while the batch is being read.
     var useCount = 0
   }
 

@@ -10,18 +10,19 @@ struct TimelineRows {
   private let showsAll: Bool
   private var reader = EventRowReader()
   private var trail = AccountTrail()
-  /// Number of events of the requested account that were read, shown or not.
+  /// The number of events of the requested account that were read, shown or not.
   private(set) var concerningCount: UInt64 = 0
 
   init(_ options: TimelineOptions) { (account, showsAll) = (options.account, options.showsAll) }
 
-  /// Whether events of this kind and outcome are shown.
+  /// Returns whether events of this kind and outcome are shown.
   func isListed(_ event: AppliedEvent) -> Bool {
     showsAll || event.record.isPayment || event.movesMoney || event.outcome.code.isRejection
       || event.record.kind == .restoreMark
   }
 
-  /// The rows of the next event. Nil if it is not shown, and empty if its record says everything.
+  /// Returns the rows of the next event: nil if it is not shown, and no rows if its record alone
+  /// has all details.
   mutating func rows(
     of event: AppliedEvent, in records: borrowing RawSpan, _ ledger: borrowing LedgerState
   ) -> [EventRow]? {

@@ -2,15 +2,15 @@ import Bytes
 
 /// The types of columns that can be written.
 package enum ArrowType: Sendable {
-  /// Signed, 64 bits.
+  /// A signed 64-bit integer.
   case integer
-  /// UTF-8.
+  /// A UTF-8 string.
   case text
   /// Any bytes.
   case bytes
-  /// 38 digits, of which 4 are decimals.
+  /// A decimal of 38 digits, 4 of them after the point.
   case decimal
-  /// 38 digits without decimals.
+  /// A decimal of 38 digits, none of them after the point.
   case wholeDecimal
   /// Microseconds since 1970, UTC.
   case time
@@ -39,22 +39,22 @@ package final class ArrowTable {
   private struct Column {
     let type: ArrowType
     var values = ByteWriter()
-    /// Of texts and bytes: where each ends.
+    /// For text and binary columns, the end offset of each value.
     var ends = ByteWriter()
     /// The rows without a value.
     var nulls: [Int] = []
   }
 
-  /// It is in the schema's metadata as `table`.
+  /// The table's name, which the schema's metadata stores under `table`.
   package let name: String
   private let names: [String]
-  /// Not an array, whose elements are checked for sharing at each change.
+  /// The columns. An array would check for unique ownership at every change.
   private let columns: UnsafeMutableBufferPointer<Column>
   private var next = 0
-  /// Number of complete rows.
+  /// The number of complete rows.
   package private(set) var rowCount = 0
 
-  /// A table without rows.
+  /// Creates a table without rows.
   package init(_ name: String, _ fields: [(name: String, type: ArrowType)]) {
     (self.name, names) = (name, fields.map(\.name))
     columns = .allocate(capacity: fields.count)
@@ -127,7 +127,7 @@ package final class ArrowTable {
     rowCount += count
   }
 
-  /// The message with its schema.
+  /// The message with the table's schema.
   var schema: [UInt8] {
     let fields = zip(names, columns).map { name, column -> FlatValue in
       let (number, type) = column.type.description
@@ -168,7 +168,7 @@ package final class ArrowTable {
     rowCount = 0
   }
 
-  /// A `Message` of version 5, after its mark and its length.
+  /// Returns an Arrow `Message` of version 5, preceded by its continuation marker and its length.
   private static func message(kind: Int, _ header: FlatValue, bodyByteCount: Int) -> [UInt8] {
     let bytes = FlatValue.table([.integer(4), .integer(kind), header, .integer(bodyByteCount)])
       .buffer
@@ -184,7 +184,7 @@ package final class ArrowTable {
 package struct ArrowStreams {
   private var current: String?
 
-  /// Before the first stream.
+  /// Creates a writer that has not started a stream yet.
   package init() {}
 
   /// Appends the rows of a table, and removes them from it.

@@ -5,7 +5,7 @@ indirect enum FlatValue {
   /// A field of at most eight bytes. Readers take its lowest ones.
   case integer(Int)
   case string(String)
-  /// Its fields by their numbers; nil for one that has its default.
+  /// The table's fields by their numbers, or nil for one that has its default.
   case table([FlatValue?])
   case tables([FlatValue])
   /// A vector of structs of two 64-bit integers.
@@ -31,7 +31,7 @@ extension ByteWriter {
     patch(UInt32(start - place), at: place)
   }
 
-  /// Returns where the value begins.
+  /// Appends a value, and returns the offset at which it starts.
   private mutating func append(_ value: FlatValue) -> Int {
     // The elements of a vector follow its length of four bytes.
     align(to: 4)
