@@ -6,10 +6,10 @@ package import X509
 /// ends, and other text between the blocks.
 struct PEMBlock {
   let label: String
-  /// Nil if the content is not base 64.
+  /// `der` is nil if the content is not base 64.
   let der: [UInt8]?
 
-  /// The blocks of a file, in order. One without its last line has no content.
+  /// Returns the blocks of a file in order. A block without its END line has no content.
   static func all(in text: String) -> [PEMBlock] {
     var blocks: [PEMBlock] = []
     var open: (label: String, content: [UInt8])?
@@ -35,7 +35,7 @@ struct PEMBlock {
 
 /// Why a PEM file gives no certificates or no key.
 package enum PEMError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// It has no block of this kind.
+  /// The file has no block of this kind.
   case missing(String)
   /// The block of this kind cannot be decoded, or has an algorithm that is not supported.
   case unsupported(String)
@@ -55,7 +55,8 @@ package enum PEMError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Certificate {
-  /// The certificates of a PEM file in their order, each with its bytes. Other blocks are ignored.
+  /// Returns the certificates of a PEM file in their order, each with its bytes. Other blocks are
+  /// ignored.
   package static func read(pem text: String) throws(PEMError) -> [(Certificate, der: [UInt8])] {
     let blocks = PEMBlock.all(in: text).filter { $0.label == defaultPEMDiscriminator }
     guard !blocks.isEmpty else { throw .missing("certificate") }
@@ -69,7 +70,7 @@ extension Certificate {
 }
 
 extension Certificate.PrivateKey {
-  /// The first private key of a PEM file, and its block alone in the strict form.
+  /// Returns the first private key of a PEM file, and its block alone in the strict form.
   package static func read(pem text: String) throws(PEMError) -> (Self, pem: String) {
     guard let block = PEMBlock.all(in: text).first(where: { $0.label.hasSuffix("PRIVATE KEY") })
     else { throw .missing("private key") }

@@ -16,7 +16,7 @@ struct PSSCertificate {
   private let signed: ArraySlice<UInt8>
   private let signature: ArraySlice<UInt8>
 
-  /// Nil if the bytes are not such a certificate.
+  /// Returns nil if the bytes are not such a certificate.
   init?(der: [UInt8]) {
     guard let parts = try? Self.children(of: DER.parse(der)), parts.count == 3,
       let name = Self.children(of: parts[1]).first,
@@ -27,7 +27,7 @@ struct PSSCertificate {
     (self.standIn, signed, signature) = (standIn, parts[0].encodedBytes, bits.bytes)
   }
 
-  /// The original of a stand-in; nil for any other certificate.
+  /// Creates the original of a stand-in. Returns nil for any other certificate.
   init?(_ certificate: Certificate) {
     guard let original = PSSCertificate(der: certificate.signature.rawRepresentation),
       original.standIn == certificate
@@ -35,8 +35,9 @@ struct PSSCertificate {
     self = original
   }
 
-  /// Whether this key has signed it, with SHA-2 and a salt as long as the hash. The rules of
-  /// public authorities allow only these parameters, and so does TLS 1.3 (RFC 8446 §4.2.3).
+  /// Returns whether this key has signed the certificate, with SHA-2 and a salt as long as the
+  /// hash. The rules of public authorities allow only these parameters, and so does TLS 1.3 (RFC
+  /// 8446 §4.2.3).
   func isSigned(by issuer: Certificate.PublicKey) -> Bool {
     guard let key = _RSA.Signing.PublicKey(issuer) else { return false }
     let signature = _RSA.Signing.RSASignature(rawRepresentation: Array(signature))
@@ -77,21 +78,22 @@ struct PSSCertificate {
 }
 
 extension Certificate {
-  /// Whether `issuer` has signed this certificate.
+  /// Returns whether `issuer` has signed this certificate.
   func isIssued(by issuer: Certificate) -> Bool {
     guard issuer.subject == self.issuer else { return false }
     return PSSCertificate(self)?.isSigned(by: issuer.publicKey)
       ?? issuer.publicKey.isValidSignature(signature, for: self)
   }
 
-  /// A path from the first certificate to a root whose signatures are verified here, as copies that
-  /// one new key has signed. The library can check all other rules on these. Nil without a path.
+  /// Returns a path from the first certificate to a root whose signatures are verified here, as
+  /// copies that one new key has signed. The library can check all other rules on these. Returns
+  /// nil without a path.
   static func resignedPath(of chain: [Certificate], to roots: [Certificate]) throws
     -> [Certificate]?
   {
     var (path, rest) = (Array(chain.prefix(1)), chain.dropFirst())
     while let last = path.last {
-      // Of a renewed authority, the certificate that lasts longest.
+      // If a CA was renewed, this picks the certificate that expires last.
       let issuers = roots.filter(last.isIssued)
       if let root = issuers.max(by: { $0.notValidAfter < $1.notValidAfter }) {
         path.append(root)

@@ -3,13 +3,13 @@ import Glibc
 package import SegmentLog
 import Synchronization
 
-/// A file that is stored elsewhere, and never changes. What is read of it goes to a temporary file,
-/// until its ``FetchedFiles`` needs the room. Its mapping keeps its address all the time.
+/// An immutable remote file. The parts that are read are cached in a temporary file until
+/// ``FetchedFiles`` needs the space. The address of the file's mapping never changes.
 package final class FetchedFile: ByteSupply {
-  /// Takes bytes with their offset, from any thread.
+  /// Receives fetched bytes with their offset. Any thread may call it.
   package typealias Sink = @Sendable ([UInt8], Int) throws(FileError) -> Void
 
-  /// How the bytes are got.
+  /// The functions that fetch and verify the remote bytes.
   package struct Origin: Sendable {
     let fetch: @Sendable (Range<Int>, @escaping Sink) throws(FileError) -> Void
     let check: @Sendable (PosixFile) throws(FileError) -> Void
@@ -27,14 +27,14 @@ package final class FetchedFile: ByteSupply {
     var isThere: [Bool] = []
     var isChecked = false
     var holdCount = 0
-    /// Blocks that a reader in sequence gets in advance.
+    /// The number of blocks that are fetched ahead for a sequential reader.
     var aheadCount = 0
   }
 
   private static let blockByteCount = 64 << 10
   private static let aheadCountMax = 512
 
-  /// Its length.
+  /// The file's length.
   package let byteCount: Int
   private let origin: Origin
   private let room: FetchedFiles
@@ -84,14 +84,15 @@ package final class FetchedFile: ByteSupply {
     return try copy.read(at: offset, into: buffer)
   }
 
-  /// Its reader cannot handle an error, so that goes to ``FetchedFiles``.
+  /// Keeps a range of the mapping loaded. A reader of mapped memory cannot handle errors, so they
+  /// are reported to ``FetchedFiles``.
   package func hold(_ range: Range<Int>) {
     do { try load(range) } catch { room.giveUp(error) }
   }
 
   package func release() { state.withLock { $0.holdCount -= 1 } }
 
-  /// Holds the bytes, unless it throws.
+  /// Fetches the bytes and protects them from eviction, unless it throws.
   private func load(_ wanted: Range<Int>) throws(FileError) {
     let range = wanted.clamped(to: 0..<byteCount)
     let held = try state.withLock { state throws(FileError) -> Int? in
@@ -102,7 +103,7 @@ package final class FetchedFile: ByteSupply {
     room.noteUse(of: self, byteCount: held)
   }
 
-  /// Returns whether it has fetched something.
+  /// Fetches the missing blocks, and returns whether there were any.
   private func fill(_ range: Range<Int>, _ state: inout State) throws(FileError) -> Bool {
     let copy = if let copy = state.copy { copy } else { try makeCopy(&state) }
     let size = Self.blockByteCount
@@ -135,7 +136,7 @@ package final class FetchedFile: ByteSupply {
     return copy
   }
 
-  /// Gives up its copy, and returns true, unless that is in use.
+  /// Gives up the file's copy, and returns true, unless that is in use.
   fileprivate func evict() -> Bool {
     state.withLockIfAvailable { state in
       let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED
@@ -148,14 +149,15 @@ package final class FetchedFile: ByteSupply {
   }
 }
 
-/// The room that fetched files share: three times the longest one, and what is in use beyond that.
+/// The disk space that the cached copies of remote files share. It is three times the size of the
+/// largest file, plus whatever is still in use.
 package final class FetchedFiles: Sendable {
-  /// Each copy has a file descriptor.
+  /// The maximum number of cached copies, each of which takes a file descriptor.
   private static let countMax = 64
 
   fileprivate let files: PosixFileSystem
   fileprivate let giveUp: @Sendable (FileError) -> Never
-  /// `copies`: the one that was used last is last.
+  /// In `copies`, the most recently used file comes last.
   private let state = Mutex((copies: [(file: FetchedFile, byteCount: Int)](), longest: 0))
 
   /// `giveUp` is called if mapped bytes cannot be fetched again.
@@ -163,7 +165,8 @@ package final class FetchedFiles: Sendable {
     (self.files, self.giveUp) = (files, giveUp)
   }
 
-  /// `byteCount`: what its copy has now; nil if that has not changed.
+  /// Marks a file as recently used. `byteCount` is the new size of its copy, or nil if that has not
+  /// changed.
   fileprivate func noteUse(of file: FetchedFile, byteCount: Int?) {
     state.withLock { state in
       guard byteCount != nil || state.copies.last?.file !== file else { return }
@@ -182,7 +185,7 @@ package final class FetchedFiles: Sendable {
 }
 
 extension PosixFileSystem {
-  /// A temporary file, or one in memory if the disk has no room for so many bytes.
+  /// Returns a temporary file, or one in memory if the disk has no room for this many bytes.
   package func scratchFile(byteCount: Int) throws(FileError) -> PosixFile {
     var status = statvfs()
     if let file = try? temporaryFile(), fstatvfs(file.descriptor, &status) == 0,

@@ -2,16 +2,16 @@ import Glibc
 
 /// What stat(2) says of a file.
 package struct FileStatus: Sendable {
-  /// The number of the user who owns it.
+  /// The number of the user who owns the file.
   package let owner: UInt32
-  /// Its length.
+  /// The file's length.
   package let byteCount: UInt64
-  /// Its last change, seconds since 1970.
+  /// The file's last change, in seconds since 1970.
   package let modifiedSeconds: Int
   private let path: String
   private let group: UInt32
 
-  /// Nil if the path cannot be reached.
+  /// Returns nil if the path cannot be reached.
   package init?(_ path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }

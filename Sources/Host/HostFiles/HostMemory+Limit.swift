@@ -4,7 +4,7 @@ extension HostMemory {
   /// The bytes that this process may use: those of the host, or the limit of its control group.
   package static let limit: Int? = limit(root: "")
 
-  /// `root`: where `/proc` and `/sys` are.
+  /// `root` says where `/proc` and `/sys` are.
   static func limit(root: String) -> Int? {
     let kernel: KernelFiles = KernelFiles(root: root)
     let host: [Int] = kernel.lines("/proc/meminfo").filter { $0.hasPrefix("MemTotal:") }
@@ -26,7 +26,8 @@ struct KernelFiles {
     return String(decoding: bytes ?? [], as: UTF8.self).split(separator: "\n")
   }
 
-  /// The directories of the process's control group and of all above it, whose limits apply too.
+  /// Returns the directories of the process's control group and of all above it, whose limits apply
+  /// too.
   func groups(of controller: Substring) -> [String] {
     // `0::/path` in version 2 of control groups, `3:cpu,cpuacct:/path` in version 1 (cgroups(7)).
     lines("/proc/self/cgroup").flatMap { line -> [String] in

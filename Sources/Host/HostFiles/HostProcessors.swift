@@ -3,10 +3,12 @@ import SegmentLog
 
 /// The processors that this process may use.
 package enum HostProcessors {
-  /// Their number: those online, limited by the affinity and by the quota of the control group.
+  /// The number of online processors, limited by the CPU affinity and by the quota of the control
+  /// group.
   package static let count = min(Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))), limit(root: "") ?? .max)
 
-  /// The lower of the two limits; nil if neither is known. `root`: where `/proc` and `/sys` are.
+  /// Returns the lower of the two limits, or nil if neither is known. `root` says where `/proc` and
+  /// `/sys` are.
   static func limit(root: String) -> Int? {
     let kernel: KernelFiles = KernelFiles(root: root)
     // For example `Cpus_allowed_list: 0-3,8` (proc_pid_status(5)).

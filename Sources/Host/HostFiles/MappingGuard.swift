@@ -28,7 +28,7 @@ enum MappingGuard {
     mappings.withLock { $0[UInt(bitPattern: mapping.baseAddress)] = UInt(mapping.count) }
   }
 
-  /// Call it before the memory is unmapped.
+  /// Stops guarding a mapping. Call it before the memory is unmapped.
   static func remove(_ mapping: UnsafeRawBufferPointer) {
     mappings.withLock { $0[UInt(bitPattern: mapping.baseAddress)] = nil }
   }
@@ -41,7 +41,7 @@ enum MappingGuard {
       return
     }
     earlier.withLock { _ = sigaction(SIGBUS, &$0, nil) }
-    // A fault occurs again by itself.
+    // After a real fault, the instruction runs again and raises the signal a second time.
     if information?.si_code ?? 0 <= 0 { raise(SIGBUS) }
   }
 

@@ -5,7 +5,7 @@ package import NIOHTTP1
 package final class SmallHTTPHandler: ChannelInboundHandler {
   package typealias InboundIn = HTTPServerRequestPart
   package typealias OutboundOut = HTTPServerResponsePart
-  /// The path has no query. The body is nil if it is too long.
+  /// A request handler. The path has no query, and the body is nil if it was too long.
   package typealias Respond = (_ method: String, _ path: String, _ body: String?) -> (
     status: Int, headers: HTTPHeaders, body: [UInt8]
   )
