@@ -4,12 +4,12 @@ package struct ConsoleFile: Sendable {
     "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
   ]
 
-  /// Its contents.
+  /// The file's contents.
   package let text: String
-  /// Its media type, with the character set.
+  /// The file's media type, with the character set.
   package let type: String
 
-  /// Nil if there is no such file.
+  /// Returns nil if there is no such file.
   package init?(_ name: String) {
     let ending = String(name.split(separator: ".").last ?? "")
     guard let text = embeddedFiles[name], let type = Self.types[ending] else { return nil }

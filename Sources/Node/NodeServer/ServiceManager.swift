@@ -5,7 +5,7 @@ import Synchronization
 package struct ServiceManager: Sendable {
   /// The address of the datagram socket; an abstract one begins with a zero.
   private let address: [UInt8]?
-  /// Time between two reports.
+  /// The time between two reports.
   private let interval: Duration
 
   /// Reads `NOTIFY_SOCKET` and `WATCHDOG_USEC`.
@@ -45,7 +45,7 @@ package struct ServiceManager: Sendable {
     notify("\(status())\n\(more)")
     let used = Mutex(clock())
     let asking = repeating {
-      // A thousandth of the time is what waiting costs.
+      // A process that only waits still uses about a thousandth of a processor.
       let (now, idle) = (clock(), Int(interval / .milliseconds(1)))
       return now - used.withLock { exchange(&$0, with: now) } > idle ? "\(status())\n\(more)" : nil
     }

@@ -4,17 +4,19 @@ import Glibc
 
 /// Gives the accounts that the index has met lately small numbers, so that a step needs no name.
 struct AccountSlots {
-  /// By slot.
+  /// The account of each slot.
   private(set) var keys: [AccountKey] = []
   /// By slot: the hashes of the account's terms, and the seed for amounts in its currency.
   private(set) var terms: [(hashes: [UInt64], amountSeed: UInt64)] = []
-  /// By the hash of the name. An account whose hash is taken has the next free one.
+  /// The slots, keyed by the hash of the account's name. After a collision, an account takes the
+  /// next free hash.
   private var byHash: [UInt64: Int] = [:]
-  /// By the ledger's number of the account.
+  /// The slots, keyed by the account's number in the ledger.
   private var byNumber: [Int: Int] = [:]
   private let seed: UInt64 = .random(in: 0 ... .max)
 
-  /// The slot of the account whose name is at a range of bytes. A new account gets the next one.
+  /// Returns the slot of the account whose name is at a range of bytes. A new account gets the next
+  /// one.
   mutating func slot(_ name: Range<Int>, in bytes: [UInt8], _ currency: Currency) -> Int {
     let mark: UInt64 =
       currency.isWide ? UInt64(truncatingIfNeeded: currency.hashValue) : UInt64(currency.packed)
@@ -39,7 +41,7 @@ struct AccountSlots {
     return keys.count - 1
   }
 
-  /// The slots of a step's sender and receiver; nil until ``add(_:)`` has named both.
+  /// Returns the slots of a step's sender and receiver, or nil until ``add(_:)`` has named both.
   func slots(of entry: Entry) -> (Int, Int)? {
     guard let step = entry.step, let sender = byNumber[step.sender],
       let receiver = byNumber[step.receiver]

@@ -8,20 +8,21 @@ import SegmentLog
 /// What the index needs of a range of the log. The records are read in place, and an operation that
 /// moves money becomes a few values of a fixed size.
 package struct IndexWindow: Sendable {
-  /// A window also ends, even within a batch, when its operations can have made so many steps.
+  /// A window also ends, even within a batch, when its operations can have made this many steps.
   private static let stepCountMax: Int = 65_536
 
   enum Outcome: Sendable { case retry, applied, rejected }
 
-  /// The record of a client.
+  /// An operation that a client has sent.
   struct Operation: Sendable {
     let sequence: EventSequence
-    /// Its corrected time, in nanoseconds since 1970.
+    /// The operation's corrected time, in nanoseconds since 1970.
     let time: Int64
     let valueDate: Day?
-    /// Its place in ``IndexWindow/batches``.
+    /// The operation's place in ``IndexWindow/batches``.
     let batch: Int
-    /// Its parts of ``IndexWindow/hashes``, ``IndexWindow/legs`` and ``IndexWindow/steps``.
+    /// The operation's parts of ``IndexWindow/hashes``, ``IndexWindow/legs`` and
+    /// ``IndexWindow/steps``.
     var terms: Range<Int> = 0..<0
     var legs: Range<Int> = 0..<0
     var steps: Range<Int> = 0..<0
@@ -32,7 +33,8 @@ package struct IndexWindow: Sendable {
     var outcome: Outcome = .retry
   }
 
-  /// A leg that gives its texts to later ones, or takes those of an earlier one.
+  /// A leg whose reference and metadata later operations inherit, or that inherits them from an
+  /// earlier one.
   struct Leg: Sendable {
     enum Role: Sendable {
       case hold(texts: Range<Int>)
@@ -58,7 +60,8 @@ package struct IndexWindow: Sendable {
   private(set) var indirectTerms: [EventSequence: [UInt64]] = [:]
   /// For each applied annotation, the event that it annotates.
   private(set) var annotatedEvents: [EventSequence: EventSequence] = [:]
-  /// The zone that its last event sets. A window ends at each event that may change the calendar.
+  /// The zone that the window's last event sets. A window ends at each event that may change the
+  /// calendar.
   package private(set) var zone: BookZone?
   package private(set) var end: EventSequence
   /// The ``EventPosition/mark`` of ``end``.
@@ -73,10 +76,10 @@ package struct IndexWindow: Sendable {
     (end, hasher) = (sequence, TermHasher(terms))
   }
 
-  /// The event of its first operation.
+  /// The event of the window's first operation.
   package var firstOperation: EventSequence? { operations.first?.sequence }
 
-  /// The events of its plain payments.
+  /// The events of the window's plain payments.
   package var plainPayments: [EventSequence] {
     operations.compactMap { $0.plain == nil ? nil : $0.sequence }
   }
@@ -100,13 +103,13 @@ package struct IndexWindow: Sendable {
     annotatedEvents[decided.sequence] = decided.annotatedEvent
   }
 
-  /// Whether it adds anything to the store.
+  /// Whether the window adds anything to the store.
   package var hasChanges: Bool { zone != nil || operations.contains { $0.outcome != .retry } }
 
-  /// The name of the hold or the payment that a leg refers to.
+  /// Returns the name of the hold or the payment that a leg refers to.
   package func name(ofLeg place: Int) -> StepName { legs[place].name }
 
-  /// Applies its change of the zone or its closing, if it ends with one.
+  /// Applies the window's change of the zone or its closing, if it ends with one.
   package func update(_ calendar: inout BookCalendar) {
     if let zone { calendar.zone = zone }
     if let (place, last) = decoded.last, operations[place].outcome == .applied {
@@ -115,7 +118,7 @@ package struct IndexWindow: Sendable {
   }
 
   /// Gives each operation its outcome and its steps. A retry has left nothing in the results.
-  /// `paid`: whether each of the ``plainPayments`` was applied.
+  /// `paid` says whether each of the ``plainPayments`` was applied.
   package mutating func decide(
     paid: [Bool], steps: [Entry], _ outcomes: [(EventSequence, isApplied: Bool)]
   ) {
@@ -214,7 +217,7 @@ package struct IndexWindow: Sendable {
 }
 
 extension OperationStep.Action {
-  /// The type of a leg that makes entries; nil for the others.
+  /// The type of a leg that makes entries, or nil for the others.
   fileprivate var moneyKind: EventKind? {
     switch self {
     case .pay: .detailedPayment

@@ -4,15 +4,16 @@ import Bytes
 
 /// Which terms the store has, and how it writes them (Ledger's decision 0007).
 package struct IndexedTerms: Sendable {
-  /// The events whose numbers agree above so many bits are a span, with words of its own. That
-  /// bounds the work of a search for two common terms that seldom meet.
+  /// Events are grouped into spans of 2^`spanShift`, and each span has its own index words. That
+  /// bounds the work of a search for two common terms that seldom occur together.
   static let spanShift: UInt64 = 21
   /// The kinds that version 2 of the store does not have.
   static let laterKinds: [SearchTerm.Kind] = [.memberType, .valueDate]
   /// The store has an account's prefixes up to this depth, which bounds the words of a posting.
   static let prefixDepthMax: Int = 4
 
-  /// Nil for no terms at all, and empty for all keys.
+  /// The metadata keys that are searchable. An empty set means all keys, and nil turns the search
+  /// off.
   private let metadataKeys: Set<[UInt8]>?
 
   package init(metadataKeys: [String]?) {
@@ -21,24 +22,26 @@ package struct IndexedTerms: Sendable {
 
   package var isOn: Bool { metadataKeys != nil }
 
-  /// Nearly all operations are applied, so that term would find nothing sooner.
+  /// Returns whether the store indexes a term. The outcome "applied" is not indexed, because nearly
+  /// all operations have it.
   package func has(_ term: SearchTerm) -> Bool {
     isOn && term != .applied && (term.kind != .metadata || has(key: term.key))
   }
 
-  /// Whether it has the metadata with a key.
+  /// Returns whether the store has the metadata with a key.
   func has(key: @autoclosure () -> [UInt8]) -> Bool {
     metadataKeys.map { $0.isEmpty || $0.contains(key()) } ?? false
   }
 
-  /// A store with another one has other terms.
+  /// A hash of these settings. A store with a different mark was built with other terms.
   var mark: UInt64 {
     metadataKeys?.reduce(1) { $0 &+ SearchTerm(.metadata, key: $1, []).hash } ?? 0
   }
 }
 
 extension SearchTerm {
-  /// Anybody can make two terms with one hash. That costs a look at a record, and gives no hit.
+  /// The term's hash. A collision, which anybody can construct, only costs the read of a record and
+  /// produces no false hit.
   package var hash: UInt64 { HashMixer.hash(0..<value.count, in: value.span.bytes, seed: seed) }
 
   /// The term under which the store has the candidates for this one.
@@ -54,7 +57,7 @@ extension SearchTerm {
     }
   }
 
-  /// The seed with which its value is hashed.
+  /// The seed with which the term's value is hashed.
   var seed: UInt64 { Self.seed(kind, key: 0..<key.count, in: key.span.bytes) }
 
   static func seed(_ kind: Kind, key: Range<Int>, in bytes: borrowing RawSpan) -> UInt64 {
@@ -72,7 +75,8 @@ extension SearchTerm {
 
 /// The words of some operations, for ``StoreWriter``.
 struct TermRows {
-  /// A repeated word only wastes time, so it is looked for among so many of the last ones.
+  /// The number of recent words that are checked for a duplicate. A duplicate that is missed only
+  /// wastes time.
   private static let lookBackCount: Int = 16
 
   private(set) var words: [UInt64] = []

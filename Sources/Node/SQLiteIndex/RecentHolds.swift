@@ -2,7 +2,7 @@ import LedgerRecords
 
 /// The hashes of the texts of open holds, so that most captures need not read them again.
 package struct RecentHolds {
-  /// Most holds in each of the two generations.
+  /// The maximum number of holds in each of the two generations.
   private static let holdCountMax: Int = 32_768
 
   private var recentHolds: [StepName: [UInt64]] = [:]

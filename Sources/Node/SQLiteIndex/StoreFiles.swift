@@ -3,13 +3,13 @@ import HostFiles
 import HostLibraries
 import SegmentLog
 
-/// The files of a store, as its writer sees them: the database, its write-ahead log, and the
-/// marker of an unfinished checkpoint.
+/// The files of a store, as its writer sees them: the database, its write-ahead log, and the marker
+/// of an unfinished checkpoint.
 ///
 /// A checkpoint copies the log's pages into the database. Until it has emptied the log, the
-/// database is right only together with all of these pages, but SQLite silently drops a damaged end
-/// of the log when it starts. The marker therefore says how many pages the log must have. Once all
-/// pages are copied, it also names that log: an empty log or a later one is then just as good.
+/// database is right only together with all of these pages, but SQLite silently drops a corrupted
+/// end of the log when it starts. The marker therefore says how many pages the log must have. Once
+/// all pages are copied, it also names that log: an empty log or a later one is then just as good.
 package struct StoreFiles {
   /// Whenever the log has grown by so much, a checkpoint is tried.
   private static let logByteCountMax: Int = 4 << 20
@@ -36,7 +36,8 @@ package struct StoreFiles {
 
   var byteCount: Int { present.reduce(0) { $0 + $1.st_size } }
 
-  /// The database goes first, because without its log it could pass for a whole one.
+  /// Removes the store's files. The database goes first, because without its write-ahead log it
+  /// could be mistaken for a complete store.
   package func remove() {
     for ending in ["", "-wal", "-shm", "-sums", "-checkpoint"] { unlink(path + ending) }
   }
@@ -61,8 +62,8 @@ package struct StoreFiles {
     try checkpoint(database, isUrgent: true)
   }
 
-  /// The salt in the log's header, which changes whenever SQLite begins the log again. Nil if the
-  /// log is empty.
+  /// The salt in the log's header, which changes whenever SQLite begins the log again. It is nil if
+  /// the log is empty.
   private var logName: String? {
     let descriptor: Int32 = open(path + "-wal", O_RDONLY | O_CLOEXEC)
     defer { if descriptor >= 0 { close(descriptor) } }

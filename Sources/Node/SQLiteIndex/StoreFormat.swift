@@ -3,16 +3,16 @@ package import Books
 package import Bytes
 import HostLibraries
 
-/// The store is damaged, or of another version, history or setting. It must be made again.
+/// The store is corrupted, or of another version, history or setting. It must be made again.
 package struct StoreDamage: Error, Sendable {
   package init() {}
 
-  /// Whether an error of the store only says that the disk has no room.
+  /// Returns whether an error of the store only says that the disk has no room.
   package static func isFullDisk(_ error: any Error) -> Bool {
     (error as? SQLiteError)?.isFull == true
   }
 
-  /// Whether an error of the store says so.
+  /// Returns whether an error shows that the store is corrupted.
   package static func isShown(by error: any Error) -> Bool {
     error is StoreDamage || error is DecodeError || (error as? SQLiteError)?.isDamage == true
   }
@@ -21,7 +21,7 @@ package struct StoreDamage: Error, Sendable {
 /// How far the store has followed the log. Its sums are those under this calendar.
 package struct StoreState: Sendable {
   package var sequence = EventSequence.zero
-  /// The ``EventPosition/mark`` of that event.
+  /// The ``EventPosition/mark`` of the last indexed event.
   package var mark: UInt64 = 0
   /// The last event at which earlier ones may have moved to other days.
   package var redated = EventSequence.zero
@@ -67,10 +67,9 @@ enum StoreFormat {
       "PRAGMA user_version = \(version)",
     ]
   }
-  /// Releases before 1.5.0 do not index prefixes, amounts, or the accounts of rejected
-  /// references. The table `coverage` has the range of events that were indexed with them. It
-  /// starts anew if such a release has added events, which it can do because the version is the
-  /// same.
+  /// Releases before 1.5.0 do not index prefixes, amounts, or the accounts of rejected references.
+  /// The table `coverage` has the range of events that were indexed with them. It starts again if
+  /// such a release has added events, which it can do because the version is the same.
   static func beginningCoverage(after sequence: EventSequence) -> [String] {
     let last: UInt64 = sequence.rawValue
     return [
@@ -79,7 +78,7 @@ enum StoreFormat {
       "INSERT OR IGNORE INTO coverage VALUES (1, \(last), \(last))",
     ]
   }
-  /// A row of `sums` has the days of one account whose numbers agree above so many bits.
+  /// A row of `sums` holds a block of 2^`blockShift` consecutive days of one account.
   static let blockShift = 5
 
   static let tables = [
@@ -98,7 +97,7 @@ enum StoreFormat {
     """,
   ]
 
-  /// Only with ``IndexedTerms/isOn``.
+  /// The tables for searches, which exist only with ``IndexedTerms/isOn``.
   static let searchTables = [
     // Each operation under its sequence, with the words of its terms. Only their index is kept.
     """
@@ -130,7 +129,6 @@ enum StoreFormat {
     """,
   ]
 
-  /// Opens the database.
   static func open(_ path: String, mayCreate: Bool) throws -> Database {
     let database = try Database(path, mayCreate: mayCreate, checksPages: true)
     try database.run("PRAGMA page_size = \(Database.pageByteCount)")
@@ -138,7 +136,7 @@ enum StoreFormat {
     return database
   }
 
-  /// The values of the columns `name`, `decimals` and `code`.
+  /// Returns the values of the columns `name`, `decimals` and `code`.
   static func key(_ account: AccountKey) -> [Database.Value] {
     [
       .blob(account.name), .integer(account.currency.exponent),
@@ -146,7 +144,7 @@ enum StoreFormat {
     ]
   }
 
-  /// Reads them from a row that begins with them.
+  /// Reads an account's key from a row that begins with the columns `name`, `decimals` and `code`.
   static func key(in row: Database.Row) throws(StoreDamage) -> AccountKey {
     guard let currency = Currency(code: row.blob(2), exponent: row.integer(1)) else {
       throw StoreDamage()

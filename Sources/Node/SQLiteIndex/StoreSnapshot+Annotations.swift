@@ -4,14 +4,14 @@ import HostLibraries
 
 /// The current pairs that annotations have given an operation.
 package struct StoredAnnotations: Sendable {
-  /// A read returns at most so many pairs, and at most so many bytes of their keys and values.
+  /// A read returns at most this many pairs, and at most this many bytes of their keys and values.
   package static let (pairCountMax, byteCountMax): (Int, Int) = (1000, 64 << 10)
 
   /// The pairs in the order of their keys.
   package fileprivate(set) var pairs: [(key: [UInt8], value: [UInt8])] = []
   /// The length of all keys and values together.
   package fileprivate(set) var byteCount: Int = 0
-  /// Whether older pairs were left out.
+  /// Whether older pairs were omitted.
   package fileprivate(set) var isTruncated: Bool = false
 
   package init() {}

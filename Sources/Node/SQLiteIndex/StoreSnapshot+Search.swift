@@ -5,10 +5,10 @@ import HostLibraries
 
 /// The reads of a search. They give candidates, which the caller must check.
 extension StoreSnapshot {
-  /// Includes the next operations among `events` that have one term of each clause, and removes
-  /// the events up to the last one from there. It may find none although further events remain.
+  /// Returns the next operations among `events` that have one term of each clause, and removes the
+  /// searched part from `events`. It may find none although further events remain.
   ///
-  /// Precondition: there are events, and the store has the terms.
+  /// Precondition: `events` is not empty, and the store has the terms.
   package func candidates(
     for clauses: [[SearchTerm]], among events: inout Range<UInt64>, isAscending: Bool, countMax: Int
   ) throws -> [EventSequence] {
@@ -67,7 +67,7 @@ extension StoreSnapshot {
     return found.map { EventSequence($0) }
   }
 
-  /// The first `countMax` accounts with a prefix and after a key that have ever had a pair.
+  /// Returns the first `countMax` accounts with a prefix and after a key that have ever had a pair.
   package func accounts(
     with pair: SearchTerm, prefix: [UInt8], after last: AccountKey?, countMax: Int
   ) throws -> [AccountKey] {

@@ -3,7 +3,7 @@ package import Books
 package import Bytes
 import HostLibraries
 
-/// The store as of one commit. The writer goes on meanwhile.
+/// The store as of one commit. The writer continues meanwhile.
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreSnapshot: @unchecked Sendable {
@@ -19,7 +19,7 @@ package final class StoreSnapshot: @unchecked Sendable {
   /// Makes the running call fail. Any thread may call it.
   package func interrupt() { database.interrupt() }
 
-  /// The sums of one account.
+  /// Returns the sums of one account.
   package func sums(of account: AccountKey, in period: ClosedRange<Day>) throws -> PeriodSums {
     var sums = PeriodSums()
     try database.run(
@@ -68,7 +68,7 @@ package final class StoreSnapshot: @unchecked Sendable {
   }
 
   /// Includes all events of an account that belong to these days, and whose times are not among
-  /// their ``usualTimes(of:)``: the first `countMax` after an event, ascending.
+  /// their ``usualTimes(of:)``: the first `countMax` after an event, in ascending order.
   package func displaced(
     of account: AccountKey, in days: Range<Day>, after: EventSequence, countMax: Int
   ) throws -> [EventSequence] {

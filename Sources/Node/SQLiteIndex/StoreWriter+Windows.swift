@@ -7,13 +7,14 @@ import Ledger
 extension StoreWriter {
   private static let rejected: UInt64 = SearchTerm.rejected.hash
 
-  /// The steps whose accounts the ledger must name for ``addSums(of:named:from:)``.
+  /// Returns the steps whose accounts the ledger must name for ``addSums(of:named:from:)``.
   package func unnamedSteps(of window: IndexWindow) throws -> [Entry] {
     try makeRoom()
     return window.steps.filter { accounts.slots(of: $0) == nil }
   }
 
-  /// With `old`, it moves the operations from their days in that calendar.
+  /// Adds a window's movements to the sums. With `old`, it moves them from their days in that
+  /// calendar to their days in the current one.
   package func addSums(of window: IndexWindow, named: [NamedEntry], from old: BookCalendar?) throws
   {
     for step in named { accounts.add(step) }

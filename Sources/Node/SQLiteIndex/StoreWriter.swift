@@ -8,21 +8,22 @@ import HostLibraries
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreWriter: @unchecked Sendable {
-  /// What is not written yet of one account on one day.
+  /// The pending change of one account on one day.
   private struct Change {
     let slot: Int
     let day: Day
     var received: Int128 = 0
     var sent: Int128 = 0
-    /// Ascending, except where a new zone has moved events.
+    /// The events that were logged outside the day's usual times. They ascend, except where a new
+    /// time zone has moved events.
     var displaced: [UInt64] = []
   }
 
-  /// Most changes and displaced events in memory, and most accounts, about 50 MB. Then they are
-  /// written.
+  /// The limit for pending changes and displaced events, and also for accounts. At about 50 MB,
+  /// they are written to the database.
   private static let pendingCountMax = 150_000
 
-  /// Most bytes of words in one transaction.
+  /// The maximum number of bytes of words in one transaction.
   private static let wordByteCountMax = 16 << 20
 
   private var files: StoreFiles
@@ -39,7 +40,7 @@ package final class StoreWriter: @unchecked Sendable {
   private var isInTransaction = false
   private var wordByteCount = 0
   private var hasWrittenSums = false
-  /// As of the movements that were added.
+  /// The state of the store, including the movements that are not committed yet.
   package var state: StoreState
 
   /// Opens the store, or makes an empty one. See ``keepFree(_:)``.
@@ -81,16 +82,16 @@ package final class StoreWriter: @unchecked Sendable {
     { try database.run(text) }
   }
 
-  /// Whether a transaction has written enough to be worth its end.
+  /// Whether the transaction has written enough to be worth committing.
   package var isCommitDue: Bool { hasWrittenSums || wordByteCount >= Self.wordByteCountMax }
 
-  /// Size of its files.
+  /// The size of the store's files.
   package var byteCount: Int { files.byteCount }
 
   /// From now on, a write fails if it would leave less free space on the disk.
   package func keepFree(_ byteCount: UInt64) { database.keepFree(byteCount) }
 
-  /// Throws if somebody has removed, replaced or shortened one of its files.
+  /// Throws if somebody has removed, replaced or shortened one of the store's files.
   package func checkFiles() throws { try files.check() }
 
   /// Drops what is not committed, and empties the write-ahead log. No call may follow.
@@ -179,7 +180,7 @@ package final class StoreWriter: @unchecked Sendable {
     accounts = AccountSlots()
   }
 
-  /// Shows all that was added to readers, with ``state``.
+  /// Commits everything that was added together with ``state``, which makes it visible to readers.
   package func commit() throws {
     try writePending()
     try state.write(to: database)
@@ -189,7 +190,7 @@ package final class StoreWriter: @unchecked Sendable {
     try files.checkpoint(database)
   }
 
-  /// In the order of the table, so each page is visited once.
+  /// Writes the pending changes in the order of the table, so that each page is visited once.
   private func writePending() throws {
     try begin()
     hasWrittenSums = true

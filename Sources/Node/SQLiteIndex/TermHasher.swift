@@ -8,7 +8,7 @@ struct TermHasher: Sendable {
   private static let prefixSeed: UInt64 = SearchTerm(.prefix, []).seed
   private static let referenceSeed: UInt64 = SearchTerm(.reference, []).seed
   private static let originalSeed: UInt64 = SearchTerm(.original, []).seed
-  /// By the number of the kind.
+  /// The hash of each type's term, indexed by the number of the event kind.
   private static let types: [(whole: UInt64, leg: UInt64)] = (0...UInt8.max).map { number in
     let name: String = EventKind(rawValue: number)?.operationType?.name ?? ""
     return (SearchTerm(.type, name.utf8).hash, SearchTerm(.memberType, name.utf8).hash)

@@ -5,18 +5,20 @@ import Ledger
 /// A client learns nothing of a hold or a payment that it may not use, also by repeating another
 /// principal's operation on it.
 extension NodeResources {
-  /// Replaces the outcomes of such repetitions by what the client would get for a new operation.
+  /// If a request repeats another principal's operation on a hold or payment that the client may
+  /// not use, replaces its outcome with the one that a new operation would get.
   func concealingForeignOriginals(
     in results: [OperationRun.Outcome], from requests: ArraySlice<ClientOperation>
   ) async throws(HTTPProblem) -> [OperationRun.Outcome] {
-    // By the position of an operation: its first member whose original is foreign.
+    // For each operation, this is the first leg that refers to a hold or payment which the client
+    // may not use.
     var foreign: [Int: Int] = [:]
     var probes: [(place: Int, member: Int, operation: ClientOperation)] = []
     for (place, (request, result)) in zip(requests, results).enumerated() {
       guard let scope = request.scope else { continue }
       var members = request.members[...]
       switch result {
-      // A wrong guess of the other's operation must get the same answer as the right one.
+      // A wrong guess at another principal's operation must get the same response as a right guess.
       case .failure(let problem): guard problem == .idReused else { continue }
       case .success(let settled):
         guard settled.isDuplicate, request.principal != settled.operation.principal,
@@ -30,8 +32,9 @@ extension NodeResources {
         }
         members = members.prefix((rejection.member ?? 0) + 1)
       }
-      // There are no steps. The rules check the scope first, so a dry run of each member shows
-      // whether its original is foreign. One in the same group is the client's own.
+      // A rejected operation has no steps to inspect. The rules check the scope first, so a dry run
+      // of each leg shows whether the client may use its original. An original in the same group is
+      // the client's own.
       for (member, content) in members.enumerated()
       where content.references.contains(where: { $0.id != request.id }) {
         var probe = ClientOperation(id: makeTransactionID(), content)
@@ -57,7 +60,7 @@ extension NodeResources {
       let rejection = Rejection(
         request.content.annotation == nil ? code : .operationUnknown,
         member: request.isGroup ? member : nil)
-      // A rejection that says no more than this stays a repetition.
+      // A rejection that reveals nothing more is still reported as a retry.
       guard (try? results[place].get())?.rejection != rejection else { continue }
       results[place] = .success(DecidedOperation(request, outcome: .rejected(rejection)))
     }

@@ -4,17 +4,17 @@ import Books
 /// What a reader of an operation may not see: the members and steps that concern only accounts
 /// which it may neither read nor pay from.
 struct HiddenParts: Sendable {
-  /// The positions of the hidden members of a group.
+  /// The positions of the hidden legs of a group.
   private(set) var members: Set<Int> = []
-  /// The members with a hidden step, nil standing for an operation that is no group. The refund of
-  /// a whole group may also have steps that are not hidden.
+  /// The members with a hidden step, nil standing for an operation that is not a group. The refund
+  /// of a whole group may also have steps that are not hidden.
   private var withHiddenSteps: Set<Int?> = []
   private var viewer: RequestParty?
 
-  /// Nothing is hidden.
+  /// Creates a value that hides nothing.
   init() {}
 
-  /// `viewer`: see ``RequestParty/viewer``.
+  /// Finds the parts that are hidden from `viewer` (see ``RequestParty/viewer``).
   init(of decided: DecidedOperation, from viewer: RequestParty) {
     let operation: ClientOperation = decided.operation
     // The receipt of an annotation has its target's fingerprint, which would let a reader test
@@ -50,7 +50,8 @@ struct HiddenParts: Sendable {
 
   func hides(_ step: NamedEntry) -> Bool { viewer?.covers(step) == false }
 
-  /// The steps that give members their amounts. A sum with a hidden part would disclose that.
+  /// Returns the steps from which the legs' amounts may be shown. A total that includes a hidden
+  /// step would disclose that step's amount.
   func stated(_ steps: [NamedEntry]) -> [NamedEntry] {
     withHiddenSteps.isEmpty
       ? steps : steps.filter { !withHiddenSteps.contains($0.entry.step?.member) }
@@ -58,13 +59,13 @@ struct HiddenParts: Sendable {
 }
 
 extension RequestParty {
-  /// Whether the rules cover one of a step's accounts.
+  /// Returns whether the rules cover one of a step's accounts.
   func covers(_ step: NamedEntry) -> Bool { covers(step.sender.name) || covers(step.receiver.name) }
 }
 
 extension DecidedOperation {
-  /// Whether it is a capture, a void, an adjustment or a refund that `principal` has sent, or a
-  /// group with one. Its sender may read it even if it concerns no account.
+  /// Returns whether the operation is a capture, a void, an adjustment or a refund that `principal`
+  /// has sent, or a group with one. Its sender may read it even if it concerns no account.
   func refersToOther(for principal: String?) -> Bool {
     principal != nil && expired == nil && operation.principal == principal
       && !operation.content.references.isEmpty

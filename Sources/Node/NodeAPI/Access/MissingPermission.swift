@@ -29,8 +29,8 @@ extension DecidedOperation {
     return operation.members.dropFirst(rejection.member ?? 0).first
   }
 
-  /// The reason of a rejection, for every reader. It is the same whether the referenced operation
-  /// is forbidden or does not exist.
+  /// Returns the reason of a rejection, for every reader. It is the same whether the referenced
+  /// operation is forbidden or does not exist.
   func usualReason(_ rejection: Rejection, naming account: AccountKey?) -> String {
     let reason: String = rejection.reason(naming: account)
     guard let leg = unknownLeg else { return reason }

@@ -1,20 +1,22 @@
 import LedgerRecords
 
-/// A node may apply a change of rights after it has admitted a request, or may not have it yet.
+/// A node may apply a change of permissions after it has admitted a request, or may not have it
+/// yet.
 extension NodeResources {
   /// Waits until ``StatusResource/access()`` has every change that was acknowledged earlier.
   package func confirmAccess() async throws(HTTPProblem) {
     do throws(ReadProblem) { try await ledger.confirmReads() } catch { throw .accessUnknown }
   }
 
-  /// A request of which something was forbidden, with its client's newest rules; nil if these are
-  /// the same or not known.
+  /// Returns a partly forbidden request with its client's newest permissions, or nil if those are
+  /// unchanged or unknown.
   func renewed(_ request: EndpointRequest) async -> EndpointRequest? {
     guard request.admitAgain != nil, (try? await confirmAccess()) != nil else { return nil }
     return try? await admittedAgain(request)
   }
 
-  /// An endpoint's answer. What it shows of the ledger is no newer than the client's rights.
+  /// Runs an endpoint, and ensures that the client's permissions are at least as recent as the
+  /// ledger data in the response.
   func answerWithPresentRights(
     _ request: EndpointRequest, at endpoint: Endpoint
   ) async throws(HTTPProblem) -> HTTPAnswer {
@@ -28,14 +30,14 @@ extension NodeResources {
     guard request.admitAgain != nil else { return answer }
     let isRead = endpoint.hasBody ? (try? request.query.isDryRun) == true : endpoint.readsOnce
     guard isRead else { return answer }
-    // The node has then published the rights as of all that was read. A read of the ledger
-    // publishes them itself.
+    // By then the node has published permissions that are as recent as everything that was read. A
+    // read of the ledger publishes them itself.
     if !endpoint.isShortRead { _ = try? await feed.node.appliedEnd() }
     guard let renewed = try await admittedAgain(request) else { return answer }
     return try await answerWithPresentRights(renewed, at: endpoint)
   }
 
-  /// Nil if the rights are the same. Throws if the client is not admitted any more.
+  /// Returns nil if the permissions are the same. Throws if the client is not admitted any more.
   private func admittedAgain(
     _ request: EndpointRequest
   ) async throws(HTTPProblem) -> EndpointRequest? {
@@ -47,7 +49,8 @@ extension NodeResources {
 }
 
 extension Endpoint {
-  /// Whether it reads accounts or operations. The feed waits, and admits its reader for each page.
+  /// Whether the endpoint reads accounts or operations. The feed waits, and admits its reader for
+  /// each page.
   fileprivate var readsOnce: Bool {
     roles != AccessRole.allCases && !parameters.contains("wait")
       && (roles.contains(.readBalances) || roles.contains(.readEvents))

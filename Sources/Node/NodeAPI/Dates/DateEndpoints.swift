@@ -70,12 +70,12 @@ extension NodeResources {
     }
   }
 
-  /// The present day. The log may be past midnight a moment before this node's clock is.
+  /// Returns the current day. The log may be past midnight a moment before this node's clock is.
   fileprivate func today(in calendar: BookCalendar) -> Day {
     calendar.zone.day(at: max(wallNanoseconds(), status.status().ledgerTime.wallNanoseconds))
   }
 
-  /// The answer to `on`.
+  /// Responds to a balance request with the parameter `on`.
   func sums(of key: AccountKey, on day: Day) async throws(HTTPProblem) -> HTTPAnswer {
     let (sums, calendar) = try await withIndex { store async throws(HTTPProblem) in
       try await index.read(store) {

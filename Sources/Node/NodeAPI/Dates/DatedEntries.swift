@@ -12,14 +12,16 @@ struct DatedEntries: Sendable {
   private let days: Range<Day>
   let state: StoreState
   let sums: PeriodSums
-  /// The numbers of the entries that were made on about these days, or displaced into them.
+  /// The numbers of the entries that were logged around these days, or that a value date has moved
+  /// into them.
   let numbers: [Range<UInt64>]
-  /// Whether further displaced entries were left out.
+  /// Whether further displaced entries were omitted.
   let isCut: Bool
 
   var count: Int { numbers.reduce(0) { $0 + $1.count } }
 
-  /// Finds those after an event. If it leaves any out, it has more than `countMax`.
+  /// Finds the candidate entries after an event. If it omits any, it has found more than
+  /// `countMax`.
   init(
     of key: AccountKey, in days: Range<Day>, after: EventSequence = .zero, countMax: Int,
     _ store: StoreSnapshot, _ node: NodeResources
@@ -55,7 +57,7 @@ struct DatedEntries: Sendable {
     numbers = found
   }
 
-  /// Those of some entries that moved money on the days. Throws if they are too many.
+  /// Reads the candidates that moved money on the requested days. Throws if there are too many.
   func read(
     _ numbers: some Sequence<UInt64>, _ node: NodeResources
   ) async throws(HTTPProblem) -> [BookEntry] {

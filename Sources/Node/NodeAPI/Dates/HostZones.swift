@@ -5,7 +5,7 @@ import Glibc
 import HostFiles
 
 extension BookZone {
-  /// The zone with this name in the host's table; nil if it has none. Reads a file.
+  /// Returns the zone with this name in the host's table, or nil if it has none. Reads a file.
   static func ofHost(_ name: String) -> BookZone? {
     ZoneFile.zone(named: name, directory: getenv("TZDIR").map { String(cString: $0) }) {
       try? PosixFileSystem().content($0)
@@ -20,7 +20,7 @@ extension NodeResources {
     try await confirm(.linearizable)
     let name = try await withLedger { $0.cluster.zoneName }
     guard let zone = try await readFiles(for: .shortRequest, { _ in BookZone.ofHost(name) }) else {
-      // A retry needs no zone, because that is no part of its fingerprint.
+      // A retry needs no zone, because that is not part of its fingerprint.
       let ids = operations.filter { $0.content.closing != nil }.map(\.id)
       if try await logged(among: ids).isSuperset(of: ids) { return operations }
       throw HTTPProblem(

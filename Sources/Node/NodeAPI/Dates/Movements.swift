@@ -4,7 +4,7 @@ import Books
 import Bytes
 import PlainText
 
-/// What `GET /v1/movements` is asked.
+/// The parameters of `GET /v1/movements`.
 struct MovementsQuery: Sendable {
   static let parameters = ["account", "currency", "from", "through", "limit", "cursor"]
   static let limitMax = 10_000
@@ -13,7 +13,7 @@ struct MovementsQuery: Sendable {
   let limit: Int
   /// The last event that an earlier page has passed.
   private(set) var after = EventSequence.zero
-  /// An event under whose calendar the earlier pages were read; nil on the first page.
+  /// An event under whose calendar the earlier pages were read, or nil on the first page.
   private var calendarSequence: EventSequence?
   /// 32 bits of a digest of the account and the days.
   let mark: UInt32
@@ -37,7 +37,7 @@ struct MovementsQuery: Sendable {
     }
   }
 
-  /// Throws unless a page of this state adds up with the earlier ones.
+  /// Throws unless a page that is read from this state is consistent with the earlier pages.
   func require(_ state: StoreState) throws(HTTPProblem) {
     guard let sequence = calendarSequence else { return }
     let isClosed: Bool = state.calendar.closing(of: days.upperBound, by: sequence) != nil
@@ -46,7 +46,7 @@ struct MovementsQuery: Sendable {
     }
   }
 
-  /// The cursor after an event. It names the last change of the zone if that is later.
+  /// Returns the cursor after an event. It names the last change of the zone if that is later.
   func cursor(after last: EventSequence, _ state: StoreState) -> String {
     ([last] + (state.redated > last ? [state.redated] : [])).map { CursorText.text($0, mark) }
       .joined(separator: "_")

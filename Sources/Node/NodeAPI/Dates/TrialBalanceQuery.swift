@@ -8,10 +8,11 @@ import Synchronization
 struct TrialBalanceQuery: Sendable {
   static let parameters = ["from", "through", "prefix", "depth", "currency", "limit", "cursor"]
   static let limitMax = 10_000
-  /// Most events that may have followed the first page when a later one is asked for.
+  /// The maximum number of events that may have followed the first page when a later one is asked
+  /// for.
   private static let undoneCountMax: UInt64 = 1_000_000
 
-  /// All that the totals depend on.
+  /// The cache key for totals, which contains everything that they depend on.
   struct TotalsKey: Equatable, Sendable {
     let sequence: UInt64
     let period: ClosedRange<Day>
@@ -54,7 +55,7 @@ struct TrialBalanceQuery: Sendable {
     period = from...end
   }
 
-  /// The page, and the cursor of the next one.
+  /// Returns the page, and the cursor of the next one.
   func page(of store: StoreSnapshot, _ index: BookIndex, ledger: String?) async throws(HTTPProblem)
     -> (
       TrialBalance, cursor: String?
@@ -82,7 +83,8 @@ struct TrialBalanceQuery: Sendable {
     return (page, parts.joined(separator: "_"))
   }
 
-  /// What takes back the events that the store has after the first page. So any node can go on.
+  /// Returns the corrections that undo the events which were indexed after the first page was read.
+  /// They let any node serve the next page.
   private func undone(after sequence: EventSequence, _ state: StoreState, _ index: BookIndex)
     async throws(HTTPProblem) -> [AccountKey: PeriodSums]
   {
@@ -107,7 +109,8 @@ struct TrialBalanceQuery: Sendable {
     return undone
   }
 
-  /// More than ``limit`` rows if there are. Without `totals`, it reads all accounts for them.
+  /// Reads more than ``limit`` rows, if that many exist. If `totals` is not known yet, it reads all
+  /// accounts to compute them.
   private func read(
     _ store: StoreSnapshot, _ undone: [AccountKey: PeriodSums], totals known: [TrialBalance.Row]?
   )

@@ -46,7 +46,7 @@ package struct APISchema: Sendable {
   static func array(_ item: Self, _ text: String = "") -> Self { Self(.array(item), text) }
   static func map(_ value: Self, _ text: String = "") -> Self { Self(.map(value), text) }
   static func anyOf(_ all: [Self], _ text: String = "") -> Self { Self(.anyOf(all), text) }
-  /// An object whose members the manual describes.
+  /// Returns an object whose members the manual describes.
   static func object(_ text: String) -> Self { Self(.object([], isClosed: false), text) }
 
   static func object(_ text: String, _ fields: KeyValuePairs<String, Self>) -> Self {
@@ -57,10 +57,11 @@ package struct APISchema: Sendable {
     integer(text).with("minimum", range.lowerBound).with("maximum", range.upperBound)
   }
 
-  /// One of some words, in a request.
+  /// Returns one of some words, in a request.
   static func choice(_ text: String, _ words: [String]) -> Self { string(text).with("enum", words) }
 
-  /// A word of a list that may grow, in an answer. Generated clients throw on an unknown `enum`.
+  /// An open-ended enumeration in a response. It is not declared as `enum`, because generated
+  /// clients throw on unknown values.
   static func word(_ text: String, _ known: [String]) -> Self {
     string(text).with("examples", known)
   }
@@ -85,7 +86,7 @@ package struct APISchema: Sendable {
     return changed
   }
 
-  /// The same, or null.
+  /// This schema, with null allowed as well.
   var orNull: Self {
     guard case .scalar(let types) = form, !keywords.contains(where: { $0.name == "enum" }) else {
       return .anyOf([described(""), Self(.scalar(["null"]))], text)
@@ -98,10 +99,10 @@ package struct APISchema: Sendable {
   /// The members of an object.
   package var fields: [Field] { if case .object(let fields, _) = form { fields } else { [] } }
 
-  /// The same object without other members.
+  /// This object schema, with additional members forbidden.
   var closed: Self { Self(.object(fields, isClosed: true), text) }
 
-  /// An object with the members of this one, and more.
+  /// Returns an object with the members of this one, and more.
   func adding(_ text: String, _ more: KeyValuePairs<String, Self>) -> Self {
     Self(.object(fields + more.map(Field.init), isClosed: false), text)
   }

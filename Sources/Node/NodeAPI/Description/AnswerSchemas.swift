@@ -2,7 +2,7 @@ import LedgerRecords
 import Books
 import Ledger
 
-/// The bodies of answers. Later versions may add members.
+/// The bodies of responses. Later versions may add members.
 extension APISchema {
   package static let money = string("With the currency's decimals")
     .with("pattern", #"^-?[0-9]+(\.[0-9]+)?$"#).example("40.00").meaning(.amount)
@@ -411,7 +411,7 @@ extension APISchema {
     ]
   }
 
-  /// The named schemas of answers.
+  /// The named schemas of responses.
   package static var answers: [(String, APISchema)] {
     let problem = object(
       "Why a request failed",

@@ -5,11 +5,11 @@ import Books
 struct EndpointDescription {
   /// The `operationId`: generated clients name their functions by it.
   private(set) var name: String
-  /// The body as JSON; nil if the endpoint reads none.
+  /// The body as JSON, or nil if the endpoint reads none.
   var body: APISchema?
-  /// The forms of a successful answer, by media type.
+  /// The forms of a successful response, by media type.
   var answers: [(type: String, schema: APISchema)]
-  /// Whether it makes operations.
+  /// Whether the endpoint makes operations.
   var isOperation = false
 
   private init(_ name: String, body: APISchema? = nil, _ answer: APISchema) {
@@ -37,7 +37,7 @@ struct EndpointDescription {
     return changed
   }
 
-  /// Nil if an endpoint is not described.
+  /// Returns nil if an endpoint is not described.
   init?(_ endpoint: Endpoint) {
     let line = "\(endpoint.method) \(endpoint.path)"
     guard var found = Self.operation(line) ?? Self.read(line) ?? Self.node(line) else { return nil }
@@ -164,7 +164,8 @@ struct EndpointDescription {
 }
 
 extension Endpoint {
-  /// The variable of its path, its parameters and its header fields, each with where it is.
+  /// The variable of the endpoint's path, its parameters and its header fields, each with where it
+  /// is.
   var inputs: [(place: String, field: APISchema.Field)] {
     var inputs: [(place: String, field: APISchema.Field)] = []
     if let variable = path.split(separator: "/").first(where: { $0.first == "{" }) {
@@ -198,7 +199,7 @@ extension Endpoint {
     return inputs
   }
 
-  /// The statuses of its errors, each with its meaning and its usual codes.
+  /// The statuses of the endpoint's errors, each with its meaning and its usual codes.
   var failures: [(status: Int, text: String)] {
     let isOperation = EndpointDescription(self)?.isOperation == true
     let all: [(Int, Bool, String)] = [

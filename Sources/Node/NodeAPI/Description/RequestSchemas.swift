@@ -41,7 +41,8 @@ extension APISchema {
       || type.kind == .defineCurrency || type.kind == .annotate
   }
 
-  /// A field of an operation. Null counts as absent, except where the text says what it means.
+  /// Returns a field of an operation. Null counts as absent, except where the text says what it
+  /// means.
   private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
     -> Field?
   {
@@ -106,21 +107,21 @@ extension APISchema {
 
   /// Where an operation is sent.
   enum Place: String {
-    /// Alone, to its own route.
+    /// The operation is sent alone, to its own route.
     case route = "Request"
-    /// In a list.
+    /// The operation is an element of a batch request.
     case list = "Item"
-    /// In a group.
+    /// The operation is a leg of a group.
     case group = "Member"
   }
 
-  /// The name of the schema of an operation: `OpenAccountRequest`.
+  /// Returns the name of the schema of an operation: `OpenAccountRequest`.
   static func title(_ type: any OperationContent.Type, _ place: Place) -> String {
     type.name.split(separator: "_").map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
       + place.rawValue
   }
 
-  /// An operation, with the fields that its parser allows.
+  /// Returns an operation, with the fields that its parser allows.
   static func operation(_ type: any OperationContent.Type, _ place: Place) -> APISchema {
     let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment", "operation"]
     var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
@@ -200,7 +201,7 @@ extension APISchema {
     ]
   }
 
-  /// A parameter of an endpoint's query.
+  /// Returns a parameter of an endpoint's query.
   static func parameter(_ name: String, of path: String) -> Field? {
     let count = integer().with("minimum", 0).with("maximum", UInt64.max)
     let limitMax =

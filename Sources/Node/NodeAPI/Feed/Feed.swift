@@ -7,11 +7,11 @@ import Synchronization
 /// The events of the log for all readers of a node. They share the windows that were read, and one
 /// task looks for new events for all that wait.
 final class Feed: Sendable {
-  /// Windows that are kept, each up to a few megabytes.
+  /// The number of windows that are cached. Each takes up to a few megabytes.
   private static let windowCountMax = 8
-  /// Sums that are kept for the next pages of readers that catch up.
+  /// The number of running sums that are cached for the next pages of readers that are catching up.
   private static let sumsCountMax = 4
-  /// How often new events are looked for while readers wait. Payments wake nobody.
+  /// How often the feed checks for new events while readers wait. Payments do not notify the feed.
   private static let watchInterval = Duration.milliseconds(5)
 
   let node: any FeedResource
@@ -20,7 +20,7 @@ final class Feed: Sendable {
   private let state = Mutex(State())
 
   private struct State {
-    /// The last that was used is at the end.
+    /// The cached windows, with the most recently used one last.
     var windows: [FeedWindow] = []
     /// The reads in progress, by the event before their windows and the index that they may reach.
     var reads: [[UInt64]: Task<Result<FeedWindow, ReadProblem>, Never>] = [:]
@@ -37,7 +37,8 @@ final class Feed: Sendable {
     var continuation: CheckedContinuation<Awaited, Never>?
   }
 
-  /// The end of a wait: no event up to `position` passes. `hasMore`: the reader should read on.
+  /// The result of a wait. No event up to `position` matches the filter, and `hasMore` says that
+  /// the reader should continue.
   typealias Awaited = (position: FeedPosition, hasMore: Bool)
 
   init(_ node: any FeedResource, readerCountMax: Int) {
@@ -45,7 +46,8 @@ final class Feed: Sendable {
     readers = RequestLimit(readerCountMax)
   }
 
-  /// A window with the event that follows `after`, or one that ends at `after` if there is none.
+  /// Returns a window with the event that follows `after`, or one that ends at `after` if there is
+  /// none.
   func window(after: EventSequence, through end: AppliedEnd) async throws(ReadProblem) -> FeedWindow
   {
     let (known, read) = state.withLock {
@@ -74,7 +76,7 @@ final class Feed: Sendable {
     do { result = .success(try await FeedWindow(after: after, through: end, from: node)) } catch {
       result = .failure(error)
     }
-    // It is freed outside the lock.
+    // The evicted window is freed outside the lock.
     _ = state.withLock { state -> FeedWindow? in
       state.reads[[after.rawValue, end.index.rawValue]] = nil
       if let window = try? result.get() { state.windows.append(window) }
@@ -83,7 +85,7 @@ final class Feed: Sendable {
     return result
   }
 
-  /// The position after an event that this node has applied.
+  /// Returns the position after an event that this node has applied.
   func position(after sequence: EventSequence) async throws(ReadProblem) -> FeedPosition {
     guard sequence > .zero else { return FeedPosition(next: .zero) }
     var mark = state.withLock {
@@ -106,7 +108,7 @@ final class Feed: Sendable {
     }
   }
 
-  /// The sums that an earlier page has left after an event, or new ones.
+  /// Returns the sums that an earlier page has left after an event, or new ones.
   func takeSums(after sequence: EventSequence) -> RunningSums {
     state.withLock { state in
       state.sums.firstIndex { $0.sequence == sequence }.map { state.sums.remove(at: $0) }
@@ -119,7 +121,8 @@ final class Feed: Sendable {
 
   // MARK: Waiting
 
-  /// Waits until an event after `position` passes, the time is up, or the task is cancelled.
+  /// Waits until an event after `position` matches the filter, the time is up, or the task is
+  /// cancelled.
   func wait(
     from position: FeedPosition, for filter: FeedFilter, until deadline: ContinuousClock.Instant
   ) async -> Awaited {
@@ -168,7 +171,7 @@ final class Feed: Sendable {
     }
   }
 
-  /// The waiters in the order of their positions. If there are none, the watch ends.
+  /// Returns the waiters in the order of their positions. If there are none, the watch ends.
   private func waiting() -> [(key: UInt64, value: Waiter)] {
     state.withLock { state in
       let waiters = state.waiters.filter { $0.value.continuation != nil }
@@ -177,7 +180,8 @@ final class Feed: Sendable {
     }.sorted { $0.value.position.next < $1.value.position.next }
   }
 
-  /// Passes one window, up to the first event for a waiter.
+  /// Moves the waiting readers through one window, each up to the first event that matches its
+  /// filter.
   private func advance(_ waiter: Waiter, through end: AppliedEnd) async -> Awaited {
     let after = waiter.position.next
     guard after <= end.sequence else { return (waiter.position, false) }

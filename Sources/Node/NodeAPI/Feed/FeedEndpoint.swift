@@ -4,10 +4,10 @@ import PlainText
 import Synchronization
 
 extension Endpoint {
-  /// Longest wait of a page, seconds.
+  /// Longest wait of a page, in seconds.
   static let feedWaitSecondsMax = 60
 
-  /// The feed.
+  /// The endpoints of the event feed.
   package static let feed = [
     Endpoint(
       "GET", "/v1/events", for: [.readEvents],
@@ -33,7 +33,7 @@ extension Endpoint {
       let stream = EventStream(reader, consistency, after: page)
       return HTTPAnswer(events: page.piece(), stream)
     }
-    // The answer's rights hold for all events that it has passed.
+    // The permissions that the response reports apply to all events that it has covered.
     let rights = page.request.rights
     while page.count == 0, .now < deadline, !Task.isCancelled {
       page = try await reader.next(
@@ -48,7 +48,7 @@ extension Endpoint {
 
 /// One request to the feed. It counts in the limit of readers while it exists.
 final class FeedReader: Sendable {
-  /// Longest wait after which the client is admitted anew.
+  /// The longest wait after which the client is authenticated again.
   static let waitMax = Duration.seconds(3)
 
   let node: NodeResources
@@ -70,7 +70,8 @@ final class FeedReader: Sendable {
     node.counters.feedReaderCount.subtract(1, ordering: .relaxed)
   }
 
-  /// Where the reader begins; at the end if `after` is nil. Throws if that is not of this log.
+  /// Returns the reader's starting position, which is the end of the log if `after` is nil. Throws
+  /// if `after` belongs to another log.
   func start(
     at after: EventPosition?, _ consistency: ReadConsistency
   ) async throws(HTTPProblem) -> FeedPosition {
@@ -102,16 +103,16 @@ final class FeedReader: Sendable {
     return position
   }
 
-  /// What the client asks for, with its present rights. Throws if its key was revoked.
+  /// Returns what the client asks for, with its current permissions. Throws if its key was revoked.
   private func asked() async throws(HTTPProblem) -> FeedPage.Request {
     try FeedPage.Request(
       request.query, for: try await request.admitAgain?() ?? request.party,
       isStream: request.headers.acceptsEvents)
   }
 
-  /// The events that the node has now.
+  /// Returns the events that the node has now.
   func page(at position: FeedPosition) async throws(HTTPProblem) -> FeedPage {
-    // In this order, no event is newer than the rights.
+    // In this order, no event is newer than the permissions.
     let end = node.feed.node.publishedEnd()
     let request = try await asked()
     var page = FeedPage(request, at: position)
@@ -128,14 +129,15 @@ final class FeedReader: Sendable {
     return page
   }
 
-  /// The page after another one. At the end of the log it waits for an event, until a deadline.
+  /// Returns the page after another one. At the end of the log it waits for an event, until a
+  /// deadline.
   func next(
     after position: FeedPosition, isAtEnd: Bool, by deadline: ContinuousClock.Instant
   ) async throws(HTTPProblem) -> FeedPage {
     guard isAtEnd else { return try await page(at: position) }
     let request = try await asked()
     let awaited = await node.feed.wait(from: position, for: request.filter, until: deadline)
-    // Other rights may let it see events that the wait has passed.
+    // With its new permissions, the client may see events that the wait has skipped.
     guard try await asked().rights == request.rights else { return try await page(at: position) }
     guard awaited.hasMore else { return FeedPage(request, at: awaited.position, isAtEnd: true) }
     return try await page(at: awaited.position)
@@ -145,13 +147,13 @@ final class FeedReader: Sendable {
 /// The server-sent events of one reader (HTML Living Standard §9.2). The next piece is read only
 /// when the connection has taken the last one.
 package final class EventStream: Sendable, Hashable {
-  /// Time between two events `progress`.
+  /// The time between two events `progress`.
   private static let progressInterval = Duration.seconds(3)
 
   private let reader: FeedReader
   private let consistency: ReadConsistency
   private let state: Mutex<(position: FeedPosition, isAtEnd: Bool, due: ContinuousClock.Instant)>
-  /// Those of the last piece.
+  /// The permissions with which the last piece was read.
   private let rights: Mutex<[[[UInt8]]]>
 
   fileprivate init(
@@ -162,7 +164,7 @@ package final class EventStream: Sendable, Hashable {
     state = Mutex((page.position, page.isAtEnd, .now + Self.progressInterval))
   }
 
-  /// The next piece. An error ends the stream.
+  /// Returns the next piece. An error ends the stream.
   package func next() async throws(HTTPProblem) -> [UInt8] {
     let (position, isAtEnd, due) = state.withLock { $0 }
     let page = try await reader.next(after: position, isAtEnd: isAtEnd, by: due)
@@ -186,7 +188,7 @@ package final class EventStream: Sendable, Hashable {
     return page.piece(isProgressDue: isDue)
   }
 
-  /// The last event of a stream.
+  /// Returns the last event of a stream.
   package static func end(_ problem: HTTPProblem) -> [UInt8] {
     Array("event: error\ndata: ".utf8) + problem.body + "\n\n".utf8
   }
@@ -209,7 +211,7 @@ extension FeedPage.Request {
 }
 
 extension EndpointRequest {
-  /// The event after which the reader begins; nil for the end of the log.
+  /// The event after which the reader begins, or nil for the end of the log.
   fileprivate var after: EventPosition? {
     get throws(HTTPProblem) {
       if let id = headers.lastEventID, !id.isEmpty {

@@ -7,20 +7,21 @@ struct FeedFilter: Sendable {
   /// The values of the parameter `type`.
   static let typeNames = EventKind.operationTypes.map { $0.name } + [StepType.expiry.name]
 
-  /// The prefixes of the accounts that it has asked for and may see, ascending.
+  /// The prefixes of the accounts that the reader has asked for and may see, in ascending order.
   let scope: [[UInt8]]
-  /// An event must concern an account with one of these prefixes; nil for all events.
+  /// An event must concern an account with one of these prefixes, or nil for all events.
   private let prefixes: [[UInt8]]?
-  /// Whose captures, voids and refunds pass without an account. One with an unknown id has none.
+  /// The principal whose captures, voids and refunds match even without an account. Such an
+  /// operation has no account if it refers to an unknown id.
   private let principal: String?
-  /// Nil for all types.
+  /// The requested types, or nil for all types.
   private let types: [String]?
 
-  /// The filter of a request's parameters `prefix` and `type`.
+  /// Creates the filter of a request's parameters `prefix` and `type`.
   init(_ query: QueryText, for party: RequestParty) throws(HTTPProblem) {
     let prefix = query["prefix"] ?? []
     scope = party.prefixes(within: prefix)
-    // Its position would pass all the events that it has asked for.
+    // Otherwise the reader's position would move past all the events that it has asked for.
     if scope.isEmpty { try party.require(prefix, field: "prefix") }
     prefixes = scope == [[]] ? nil : scope
     principal = prefix.isEmpty ? party.principal : nil

@@ -12,51 +12,53 @@ struct FeedPage: Sendable {
     static let limitMax = 10_000
 
     let filter: FeedFilter
-    /// Whose entries it gets; nil for none.
+    /// The permissions that decide which entries the reader gets, or nil if it gets none.
     let balances: RequestParty?
-    /// Whose members of groups it sees.
+    /// The permissions that decide which legs of groups the reader sees.
     let viewer: RequestParty
-    /// Whether it has asked for no entries. Groups and refunds then list their steps.
+    /// Whether the reader has asked for no entries. Groups and refunds then list their steps.
     let listsSteps: Bool
-    /// Most events.
+    /// The maximum number of events.
     let limit: Int
-    /// Whether it reads server-sent events.
+    /// Whether the reader reads server-sent events.
     let isStream: Bool
-    /// Whether the ids of these are positions, instead of sequences.
+    /// Whether the ids of server-sent events are positions with a mark, rather than plain sequence
+    /// numbers.
     let hasMarkedIDs: Bool
 
-    /// The accounts whose events it gets, and those of them whose entries it gets, as prefixes.
+    /// The accounts whose events the reader gets, and those of them whose entries it gets, as
+    /// prefixes.
     var rights: [[[UInt8]]] {
       [filter.scope, filter.scope.flatMap { balances?.prefixes(within: $0) ?? [] }]
     }
 
-    /// The id of a server-sent event.
+    /// Returns the id of a server-sent event.
     func id(_ position: EventPosition) -> String {
       hasMarkedIDs ? position.description : String(position.sequence.rawValue)
     }
   }
 
-  /// A page ends with the event after which its text may have so many bytes. Usual texts take half
-  /// of that.
+  /// A page ends once the upper estimate of its text reaches this many bytes. The actual text is
+  /// usually half as long.
   private static let byteCountMax = (page: 6 << 20, stream: 1 << 20)
-  /// Most events that one page passes.
+  /// The maximum number of events that one page examines.
   private static let passedCountMax: UInt64 = 200_000
-  /// The same for the text that one thread writes at once.
+  /// The limit for the estimated size of the text that one thread writes at once.
   private static let partByteCountMax = 512 << 10
 
   let request: Request
-  /// The text of its events.
+  /// The text of the page's events.
   private var parts: [[UInt8]] = []
   /// The position after each event.
   private var positions: [EventPosition] = []
-  /// Most bytes that this can have.
+  /// An upper estimate of the size of the page's text.
   private var byteCount = 0
   private(set) var count = 0
   private(set) var position: FeedPosition
-  /// Whether it has reached the end of the log.
+  /// Whether the page has reached the end of the log.
   private(set) var isAtEnd: Bool
 
-  /// A page without events.
+  /// Creates a page without events.
   init(_ request: Request, at position: FeedPosition, isAtEnd: Bool = false) {
     (self.request, self.position, self.isAtEnd) = (request, position, isAtEnd)
   }
@@ -66,8 +68,8 @@ struct FeedPage: Sendable {
       || byteCount >= (request.isStream ? Self.byteCountMax.stream : Self.byteCountMax.page)
   }
 
-  /// Adds events until it is full, or the log ends at `end`. Their text is written meanwhile, below
-  /// the priority of payments.
+  /// Adds events until the page is full, or the log ends at `end`. Their text is written meanwhile,
+  /// below the priority of payments.
   mutating func read(
     through end: AppliedEnd, from feed: Feed, text: AnswerText
   ) async throws(ReadProblem) {
@@ -78,7 +80,7 @@ struct FeedPage: Sendable {
     var texts: [Task<[UInt8], any Error>] = []
     while !isFull, !isAtEnd, position.next.rawValue - start.rawValue < Self.passedCountMax {
       let window = try await feed.window(after: position.next, through: end)
-      // Another reader's window may end later than this reader's rights are known.
+      // Another reader's window may end later than this reader's permissions are known.
       let rest = window.events(after: position.next, through: end.sequence)
       let passing = select(from: rest)
       let events = rest.prefix(passing.count)
@@ -149,7 +151,7 @@ struct FeedPage: Sendable {
       ? nil : ["era": time.era, "wall": String(time.wallNanoseconds), "logical": time.logical]
   }
 
-  /// The body of the answer.
+  /// Returns the body of the response.
   func body(markedIDsAfter: EventSequence?) -> [UInt8] {
     JSONWriter.object(capacity: parts.reduce(512 + 40 * count) { $0 + $1.count + 1 }) { json in
       json.member("events", list: parts) { $0.verbatim($1) }
@@ -166,7 +168,7 @@ struct FeedPage: Sendable {
     }
   }
 
-  /// The next piece of a stream. It has an event `progress` if it has no other, or if
+  /// Returns the next piece of a stream. It has an event `progress` if it has no other, or if
   /// `isProgressDue`.
   func piece(isProgressDue: Bool = false) -> [UInt8] {
     var json = JSONWriter(capacity: 0)

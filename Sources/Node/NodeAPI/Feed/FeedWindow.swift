@@ -18,7 +18,7 @@ package struct AppliedEnd: Hashable, Sendable {
 
 /// Reads the log and the ledger for the feed.
 package protocol FeedResource: AccountResource {
-  /// The end as it was last published. Cheap, and never waits.
+  /// Returns the most recently published end of the log. It is cheap and never waits.
   func publishedEnd() -> AppliedEnd
 
   /// An end that includes everything which was confirmed before the call.
@@ -27,20 +27,22 @@ package protocol FeedResource: AccountResource {
   /// ``ClusterFacts/markedIDsAfter``, as it was last published.
   func markedIDsAfter() -> EventSequence?
 
-  /// The hash of the batch with an event; nil if the log's files do not have that. Reads files.
+  /// Returns the hash of the batch with an event, or nil if the log's files do not have that. Reads
+  /// files.
   func hash(containing sequence: EventSequence) throws -> Digest256?
 
   /// Reads about `byteCount` bytes of batches up to `end`. They begin with the last one that lies
   /// wholly at or before the event `after`, if there is one. Reads files.
   func batches(after: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
 
-  /// The same, beginning with the batch that has the event `first`.
+  /// Reads about `byteCount` bytes of batches up to `end`, beginning with the batch that contains
+  /// the event `first`.
   func batches(from first: EventSequence, through end: AppliedEnd, byteCount: Int) throws -> [Batch]
 }
 
 extension DecidedOperation {
-  /// About the most bytes that its text can have. An escape takes six bytes for one of metadata,
-  /// and two for one of a name or a reference.
+  /// Returns an upper estimate of the size of the event's JSON. Escaping can turn one byte of
+  /// metadata into six, and one byte of a name or a reference into two.
   func textByteCountMax(hasEntries: Bool) -> Int {
     func byteCount(_ content: any OperationContent) -> Int {
       let pairs: [Metadata.Pair] = content.metadata?.pairs ?? []
@@ -64,11 +66,12 @@ extension DecidedOperation {
 
 /// Where a reader of the feed is.
 struct FeedPosition: Sendable {
-  /// The last event that it has passed.
+  /// The last event that the reader has passed.
   var next: EventSequence
-  /// The `closed` time of the last batch that lies wholly at or before ``next``; zero if unknown.
+  /// The `closed` time of the last batch that lies wholly at or before ``next``, or zero if
+  /// unknown.
   var watermark = HybridTimestamp.zero
-  /// The ``EventPosition/mark`` of ``next``; nil at the start, and beyond this node's log.
+  /// The ``EventPosition/mark`` of ``next``, or nil at the start, and beyond this node's log.
   var mark: UInt64?
 
   var marked: EventPosition { EventPosition(next, mark: mark) }
@@ -76,25 +79,26 @@ struct FeedPosition: Sendable {
 
 /// The feed's events in a range of the log, for all readers.
 struct FeedWindow: Sendable {
-  /// Bytes of the log in a window, compressed: about 3,000 payments.
+  /// The number of bytes of the log in a window, compressed: about 3,000 payments.
   private static let byteCount = 128 << 10
-  /// Groups and refunds compress well. So a window also ends, even within a batch, after so many
+  /// Groups and refunds compress well. So a window also ends, even within a batch, after this many
   /// steps or bytes of records.
   private static let stepCountMax = 16_384
   private static let recordByteCountMax = 2 << 20
 
-  /// The event before its first one.
+  /// The event before the window's first one.
   let after: EventSequence
-  /// Each has only the receivers' entries.
+  /// The window's events, each with only the receivers' entries.
   private(set) var events: [DecidedOperation] = []
-  /// The position at the end of each batch, ascending. Only a batch with events has a mark.
+  /// The position at the end of each batch, in ascending order. Only a batch with events has a
+  /// mark.
   private var ends: [FeedPosition] = []
   /// The first event of the first batch.
   private var first = EventSequence.zero
-  /// The last batch that was read for it, and its last event.
+  /// The last batch that was read for the window, and its last event.
   private(set) var end: AppliedEnd
 
-  /// The events after one, up to another.
+  /// Returns the window's events in a range of sequence numbers.
   func events(after sequence: EventSequence, through last: EventSequence) -> ArraySlice<
     DecidedOperation
   > {
@@ -111,7 +115,7 @@ struct FeedWindow: Sendable {
       mark: sequence == position.next ? position.mark : mark(of: sequence))
   }
 
-  /// The mark of an event; nil if it is in none of the batches that were read.
+  /// Returns the mark of an event, or nil if it is in none of the batches that were read.
   func mark(of sequence: EventSequence) -> UInt64? {
     let place = partition(ends.count) { ends[$0].next < sequence }
     return sequence >= first && place < ends.count ? ends[place].mark : nil
@@ -141,7 +145,7 @@ struct FeedWindow: Sendable {
 
   /// A record that may be an event of the feed.
   fileprivate enum Candidate {
-    /// `isPlain`: whether it may be a plain payment, whose outcome only the ledger has.
+    /// `isPlain` says whether it may be a plain payment, whose outcome only the ledger has.
     case operation(DecidedOperation, isPlain: Bool)
     case expiry(HoldExpiry, EventSequence, LogIndex)
 
@@ -153,7 +157,7 @@ struct FeedWindow: Sendable {
     }
   }
 
-  /// The records after an event. `cut`: the last one's event, if the window ends early.
+  /// Returns the records after an event. `cut` is the last one's event, if the window ends early.
   private static func records(of batches: [Batch], after: EventSequence) throws -> (
     records: [Candidate], cut: EventSequence?
   ) {
@@ -185,7 +189,7 @@ struct FeedWindow: Sendable {
     return (found, nil)
   }
 
-  /// The operations of single events, which ascend.
+  /// Reads the operations of individual events, which must be in ascending order.
   static func operations(
     at sequences: [EventSequence], from node: some AccountResource, for purpose: ReadPurpose
   ) async throws(ReadProblem) -> [DecidedOperation] {
@@ -196,7 +200,7 @@ struct FeedWindow: Sendable {
     return try await decide(records, in: sequences.map { $0...$0 }, node, for: purpose)
   }
 
-  /// Adds their outcomes to records, and leaves out repetitions and expiries without effect.
+  /// Adds their outcomes to records, and omits repetitions and expiries without effect.
   private static func decide(
     _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource,
     for purpose: ReadPurpose

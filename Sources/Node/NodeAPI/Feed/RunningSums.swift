@@ -6,7 +6,8 @@ import Ledger
 /// The sums of some accounts after one event. A reader of the feed adds each step to them, so it
 /// searches the results only for the first entry of an account.
 struct RunningSums: Sendable {
-  /// Most accounts, about 25 MB. Beyond them it begins anew.
+  /// The maximum number of accounts, which take about 25 MB. Beyond it, the sums are discarded and
+  /// read again.
   private static let accountCountMax = 1 << 17
 
   /// The last event that the sums include.
@@ -14,11 +15,11 @@ struct RunningSums: Sendable {
   private var places: [AccountKey: Int] = [:]
   private var sums: [AccountSums] = []
 
-  /// No accounts.
+  /// Creates sums without any accounts.
   init(after sequence: EventSequence) { self.sequence = sequence }
 
-  /// Adds the next events. Returns those that pass, with their entries. Of these, only the ones
-  /// that `reader` may see have sums that mean something.
+  /// Adds the next events to the sums, and returns those that match the filter, with their entries.
+  /// Only the entries that `reader` may see have valid sums.
   mutating func settle(
     _ events: ArraySlice<DecidedOperation>, passing: [Bool], for reader: RequestParty?,
     _ node: some AccountResource
@@ -50,8 +51,8 @@ struct RunningSums: Sendable {
     return passed
   }
 
-  /// For the sender and the receiver of each step its place in the sums; nil if it has none. Reads
-  /// the sums of the accounts that `reader` sees for the first time.
+  /// For the sender and the receiver of each step its place in the sums. Returns nil if it has
+  /// none. Reads the sums of the accounts that `reader` sees for the first time.
   private mutating func find(
     _ events: ArraySlice<DecidedOperation>, passing: [Bool], for reader: RequestParty,
     _ node: some AccountResource

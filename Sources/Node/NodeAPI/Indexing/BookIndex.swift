@@ -13,18 +13,18 @@ import Synchronization
 
 /// Keeps the sums by account and day, and the terms of searches, in `index/`. It follows the log
 /// beside the ledger, below the priority of payments, and makes the store again if that is missing
-/// or damaged.
+/// or corrupted.
 package final class BookIndex: Sendable {
   /// How long a read waits for the index.
   private static let patience = Duration.seconds(3)
   /// How long changes stay in memory while no read needs them.
   private static let commitInterval = Duration.seconds(30)
 
-  /// An index that lacks more events leaves the disk's whole reserve to payments.
+  /// An index that is more than this many events behind may not use the disk's reserve.
   private static let shortLagCountMax: UInt64 = 1 << 20
 
   private struct Progress {
-    /// The last event that readers find in the store; nil while there is none.
+    /// The last event that readers find in the store, or nil while there is none.
     var committed: EventSequence?
     /// The last event of the last transaction. Those from there to `committed` change nothing.
     var written = EventSequence.zero
@@ -32,7 +32,7 @@ package final class BookIndex: Sendable {
     var reached = EventSequence.zero
     /// The event that a read waits for.
     var wanted = EventSequence.zero
-    /// Why it does not go on, for the node's log.
+    /// Why the index does not continue, for the node's log.
     var failure: String?
     /// Whether a read has found damage.
     var isDamaged = false
@@ -59,7 +59,8 @@ package final class BookIndex: Sendable {
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
 
-  /// `searchedKeys`: the keys of metadata that can be searched; empty for all, nil for no search.
+  /// `searchedKeys` are the keys of metadata that can be searched, or empty for all, nil for no
+  /// search.
   package init(
     in dataDirectory: String, of node: any FeedResource & StatusResource, searchedKeys: [String]?,
     logger: Logger
@@ -72,7 +73,7 @@ package final class BookIndex: Sendable {
   private var isStopping: Bool { progress.withLock { $0.isStopping } }
   private var path: String { directory + "/books.sqlite" }
 
-  /// Cheap, and never waits.
+  /// The index's progress. Reading it is cheap and never waits.
   var state: IndexState {
     let (now, end) = (progress.withLock { $0 }, node.publishedEnd().sequence)
     return IndexState(
@@ -80,9 +81,9 @@ package final class BookIndex: Sendable {
       isStopped: now.failure != nil)
   }
 
-  /// The free space that the index must leave on the disk. It may use a part of the reserve for the
-  /// last payments that the node accepted, or no search could be served while the disk is short.
-  /// The log stops at a quarter, and payments resume at nine eighths.
+  /// Returns the free space that the index must leave on the disk. It may use a part of the reserve
+  /// for the last payments that the node accepted, or no search could be served while the disk is
+  /// short. The log stops at a quarter, and payments resume at nine eighths.
   private func keptByteCount(isFarBehind: Bool) -> UInt64 {
     node.status().disk.reserveByteCount / 4 * (isFarBehind ? 5 : 2)
   }
@@ -123,7 +124,7 @@ package final class BookIndex: Sendable {
     }
     try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
     guard StoreDamage.isFullDisk(error) else { return }
-    // Each try would fill the disk for a moment, so the next one waits for more room.
+    // Each attempt would fill the disk for a moment, so the next one waits for more room.
     let free: UInt64 = node.status().disk.freeByteCount ?? 0
     for _ in 0..<30 where node.status().disk.freeByteCount ?? 0 <= free + (1 << 20) {
       try? await Task.sleep(for: .seconds(1))
@@ -138,7 +139,8 @@ package final class BookIndex: Sendable {
     var failure: (any Error)?
     do { try await follow(with: store) } catch { failure = error }
     if failure.map(StoreDamage.isShown) == true {
-      // Before SQLite closes the database, and copies a part of a damaged log into it.
+      // This must happen before SQLite closes the database, which would copy a part of a corrupted
+      // write-ahead log into it.
       StoreFiles(path).remove()
     } else {
       if Task.isCancelled { endReads() }
@@ -186,7 +188,7 @@ package final class BookIndex: Sendable {
         try await writers.runBelowPayments { try store.commit() }
         (written, commitTime, hasChanges) = (reached, .now, false)
       }
-      // Clock reports need no write, so reads go on while the disk is full.
+      // Clock reports need no write, so reads continue while the disk is full.
       if !hasChanges { committed = reached }
       let (hasRead, byteCount) = (window != nil, store.byteCount)
       progress.withLock {
@@ -201,8 +203,9 @@ package final class BookIndex: Sendable {
     }
   }
 
-  /// The next window of the log; nil if there is no further event. `ahead` reads the one after it
-  /// meanwhile. So the log itself is the index's queue, and two windows are in memory at most.
+  /// Returns the next window of the log, or nil if there is no further event. `ahead` reads the one
+  /// after it meanwhile. So the log itself is the index's queue, and two windows are in memory at
+  /// most.
   private func next(
     after: EventSequence, through end: AppliedEnd, _ ahead: inout Task<IndexWindow, any Error>?
   ) async throws -> IndexWindow? {
@@ -288,8 +291,8 @@ extension BookIndex {
     }
   }
 
-  /// The store as it is now. It holds two file descriptors, so only a read with a turn in the
-  /// ``ReadBudget`` may have one. `wanted`: the result of ``awaitApplied()``.
+  /// Returns the store as it is now. It holds two file descriptors, so only a read with a turn in
+  /// the ``ReadBudget`` may have one. `wanted` is the result of ``awaitApplied()``.
   func snapshot(including wanted: EventSequence) async throws(HTTPProblem) -> StoreSnapshot {
     let now: Progress = progress.withLock { $0 }
     guard let committed = now.committed, committed >= wanted else { throw building(wanted) }
@@ -306,7 +309,8 @@ extension BookIndex {
     do { return try await node.appliedEnd().sequence } catch { throw HTTPProblem(error) }
   }
 
-  /// Runs a read of the store on a thread for that. It ends early if the task is cancelled.
+  /// Runs a read of the store on one of the index's threads. It ends early if the task is
+  /// cancelled.
   func read<Value: Sendable>(
     _ store: StoreSnapshot?, _ body: @escaping @Sendable () throws -> Value
   )

@@ -6,7 +6,7 @@ import SQLiteIndex
 import SegmentLog
 
 extension IndexWindow {
-  /// Bytes of the log in a window, compressed.
+  /// The number of bytes of the log in a window, compressed.
   private static let byteCount: Int = 256 << 10
 
   /// Reads the window that follows an event. It is empty if the log's files have nothing more.

@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// Its owner makes one call at a time, as ``StoreWriter`` requires.
 final class Indexer: Sendable {
-  /// Most referenced operations in memory at once. A group may have 60 KB.
+  /// The maximum number of referenced operations in memory at once. A group may have 60 KB.
   private static let originalCountMax: Int = 512
 
   private let store: StoreWriter

@@ -8,8 +8,8 @@ package struct IdempotencyKey: Sendable {
 
   package init() {}
 
-  /// The id of a request's payment; nil without the header. `position`: its place in a list, from
-  /// 1.
+  /// Returns the id of a request's payment, or nil without the header. `position` is its place in a
+  /// list, from 1.
   func id(position: Int? = nil) throws(HTTPProblem) -> [UInt8]? {
     guard let value = values.first else { return nil }
     var key = Array(value.utf8)[...]

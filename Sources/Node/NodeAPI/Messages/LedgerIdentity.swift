@@ -3,7 +3,7 @@ import Bytes
 import Synchronization
 
 /// What distinguishes this ledger from all others, also from those of the same name: the mark of
-/// its first event. Changes of members and keys, and a restore, leave it as it is.
+/// its first event. Membership changes and keys, and a restore, leave it as it is.
 final class LedgerIdentity: Sendable {
   /// How long requests wait for the first read. The first segment may be in an archive.
   private static let patience = Duration.seconds(1)
@@ -18,7 +18,7 @@ final class LedgerIdentity: Sendable {
   /// The identity, if it was already read.
   var knownText: String? { state.withLock { $0.text } }
 
-  /// Nil while the log is empty, or its first batch cannot be read.
+  /// Returns nil while the log is empty, or its first batch cannot be read.
   func text() async -> String? {
     if let knownText { return knownText }
     guard feed.node.publishedEnd().sequence > .zero else { return nil }

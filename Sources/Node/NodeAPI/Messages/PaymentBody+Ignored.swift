@@ -3,8 +3,9 @@ import Bytes
 import PlainText
 
 extension PaymentBody {
-  /// The fields `metadata` and `value_date` of a plain payment, for deduplication by content. Such
-  /// a payment ignores them, but two requests that differ in them are different orders.
+  /// Returns the fields `metadata` and `value_date` of a plain payment, for deduplication by
+  /// content. Such a payment ignores them, but two requests that differ in them are different
+  /// orders.
   ///
   /// The result depends neither on the order of keys nor on spaces or escapes, and is empty if both
   /// fields are absent, null or empty.

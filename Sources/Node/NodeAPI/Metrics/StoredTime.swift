@@ -15,7 +15,7 @@ package final class StoredTime: Sendable {
     time = Mutex(Int64(String(decoding: text.prefix { $0 != 0x0a }, as: UTF8.self)) ?? 0)
   }
 
-  /// Seconds since 1970; 0 if it never happened.
+  /// Seconds since 1970, or 0 if it never happened.
   package var seconds: Int64 { time.withLock { $0 } }
 
   /// Sets the time. Writes the file.

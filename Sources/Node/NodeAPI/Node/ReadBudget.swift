@@ -36,7 +36,7 @@ final class ReadBudget: Sendable {
   private struct Waiter {
     let id: Int
     let byteCount: Int
-    /// Cancelling it wakes the read.
+    /// The task that limits the wait. Cancelling it wakes the read.
     let timer: Task<Void, Never>
   }
 
@@ -104,7 +104,7 @@ final class ReadBudget: Sendable {
       if let place { uses[lane.rawValue].waiters.remove(at: place) }
       return place != nil
     }
-    // Those behind it may fit now.
+    // The reads that are queued behind this one may fit now.
     if wasWaiting { release(lane, turnCount: 0, byteCount: 0) }
     return !wasWaiting
   }

@@ -1,7 +1,7 @@
 import Replica
 
 extension PaymentObstacle {
-  /// Stable name, snake case.
+  /// The stable name, in snake case.
   package var name: String {
     switch self {
     case .stopping: "stopping"
@@ -28,7 +28,7 @@ extension PaymentObstacle {
 }
 
 extension SubmissionRefusal {
-  /// Stable name, snake case.
+  /// The stable name, in snake case.
   package var name: String {
     switch self {
     case .unavailable(let obstacle): obstacle.name

@@ -2,18 +2,18 @@ package import SegmentLog
 
 /// Progress of the scrub: the regular check of the sealed segments.
 package struct ScrubProgress: Hashable, Sendable {
-  /// Segments known to be damaged now.
+  /// Segments known to be corrupted now.
   package var damaged: [SegmentID] = []
-  /// Number of segments checked since the start.
+  /// The number of segments checked since the start.
   package var checkedCount = 0
-  /// Number of segments repaired since the start.
+  /// The number of segments repaired since the start.
   package var repairedCount = 0
-  /// Number of complete passes through the log since the start.
+  /// The number of complete passes through the log since the start.
   package var passCount = 0
-  /// End of the last complete pass by the system clock, nanoseconds since 1970; nil if none since
-  /// the start.
+  /// The end of the last complete pass by the system clock, in nanoseconds since 1970, or nil if
+  /// none since the start.
   package var lastPassNanoseconds: Int64?
 
-  /// The progress before the first check.
+  /// Creates the progress before the first check.
   package init() {}
 }

@@ -221,8 +221,8 @@ extension JSONWriter {
 }
 
 extension CursorText {
-  /// The currency's code and decimals, and the cursor of the name. If the currency is wide, a point
-  /// precedes each of these.
+  /// Returns the currency's code and decimals, and the cursor of the name. If the currency is wide,
+  /// a point precedes each of these.
   static func text(_ key: AccountKey) -> String {
     let parts = [key.currency.code, "\(key.currency.exponent)", text(account: key.name)]
     return parts.map { key.currency.isWide ? "." + $0 : $0 }.joined()

@@ -7,19 +7,21 @@ import Ledger
 
 /// An account's balance at a time, by the rules of the audit's `ledger --at`.
 private struct BalanceAtTime: Sendable {
-  /// Most entries that are listed.
+  /// The maximum number of entries that are listed.
   static let listedCountMax = 1000
-  /// Most entries whose times one request compares, and most ranges of events that it adds up.
+  /// The maximum number of entries whose times one request compares, and most ranges of events that
+  /// it adds up.
   static let comparedCountMax = 100_000
-  /// Most further entries that are read to net the operations of ranges that are wholly uncertain.
-  /// Beyond that each entry counts by itself, which gives a wider range.
+  /// The maximum number of further entries that are read to net the operations of ranges that are
+  /// wholly uncertain. Beyond that each entry counts by itself, which gives a wider range.
   static let nettedCountMax = 4096
 
   /// The sum of the entries that were certainly made.
   var certain: Int128 = 0
   /// The debits and the credits that may have been made before or after the time.
   var astride = Turnover()
-  /// Those whose time no stamp proves.
+  /// The debits and credits whose timestamps are too unreliable to place them before or after the
+  /// time.
   var undatable = Turnover()
   var listed: [BookEntry] = []
   /// The operation of the last entry, and its net change so far.
@@ -70,7 +72,7 @@ private struct BalanceAtTime: Sendable {
 }
 
 extension NodeResources {
-  /// The sums of an account after each of these events, which ascend.
+  /// Returns the sums of an account after each of these events, which must be in ascending order.
   func sums(
     of key: AccountKey, after sequences: [EventSequence]
   ) async throws(HTTPProblem) -> [AccountSums] {
@@ -83,7 +85,7 @@ extension NodeResources {
     }
   }
 
-  /// The answer to `at_sequence`.
+  /// Responds to a balance request with the parameter `at_sequence`.
   func sums(of key: AccountKey, after sequence: EventSequence) async throws(HTTPProblem)
     -> HTTPAnswer
   {
@@ -105,7 +107,7 @@ extension NodeResources {
     }
   }
 
-  /// The answer to `at`.
+  /// Responds to a balance request with the parameter `at`.
   func balance(of key: AccountKey, at time: Int64) async throws(HTTPProblem) -> HTTPAnswer {
     try await page { () async throws(HTTPProblem) in
       let balance = try await range(of: key, at: time)

@@ -45,7 +45,8 @@ extension AccountResource {
     }
   }
 
-  /// Reads what the applied ones among some operations refer to. Use one of their `parts`.
+  /// Reads the holds and payments that the applied operations refer to. To bound memory, pass one
+  /// of the operations' `parts` at a time.
   func originals(of part: ArraySlice<DecidedOperation>) async throws(ReadProblem) -> Originals {
     let applied: [ClientOperation] = part.filter { $0.outcome == .applied && $0.expired == nil }
       .map(\.operation)
@@ -86,7 +87,7 @@ extension [DecidedOperation] {
 }
 
 extension NodeResources {
-  /// The rejections among the results of plain payments, with the accounts at fault.
+  /// Returns the rejections among the results of plain payments, with the accounts at fault.
   func rejections(among results: [SubmissionResult]) async -> [EventSequence: HTTPProblem] {
     let known: [KnownOutcome] = results.compactMap {
       guard case .rejected(let code, let sequence, _) = $0, code != .idReused else { return nil }
@@ -117,8 +118,8 @@ extension NodeResources {
 }
 
 extension [BookEntry] {
-  /// The entries with the references of the holds and payments that they refer to; nil unless all
-  /// of those are among their own operations.
+  /// The entries with the references of the holds and payments that they refer to, or nil unless
+  /// all of those are among their own operations.
   var withOwnReferences: [BookEntry]? {
     let names: [StepName] = compactMap(\.originalName)
     guard !names.isEmpty else { return self }

@@ -9,7 +9,7 @@ import Synchronization
 
 /// Reads the ledger, its results and the log, for the routes of accounts and operations.
 package protocol AccountResource: Sendable {
-  /// Calls `body` between two batches. `isLong`: its work grows with the number of accounts.
+  /// Calls `body` between two batches. `isLong` is its work grows with the number of accounts.
   func withLedger<Value: Sendable>(
     isLong: Bool, _ body: @escaping @Sendable (inout LedgerState) -> Value
   ) async throws(ReadProblem) -> Value
@@ -33,12 +33,12 @@ package enum ReadPurpose: Sendable {
   /// A page, a statement, the feed or the index.
   case longRead
 
-  /// The purpose of a request that needs so many look-ups, and is not a long read.
+  /// Returns the purpose of a request that needs this many look-ups, and is not a long read.
   static func request(lookupCount: Int) -> ReadPurpose {
     lookupCount > NodeResources.shortLookupCountMax ? .batchRequest : .shortRequest
   }
 
-  /// The same purpose, unless a short request turns out to need too many look-ups.
+  /// Returns this purpose, or a slower one if a short request turns out to need too many look-ups.
   func growing(to lookupCount: Int) -> ReadPurpose {
     self == .shortRequest ? .request(lookupCount: lookupCount) : self
   }
@@ -46,20 +46,22 @@ package enum ReadPurpose: Sendable {
 
 /// Reads operations from the log. It keeps the last block, so neighbours cost little.
 package struct OperationReader {
-  /// Reads records that include an event's; nil if the log does not have it.
+  /// Reads records that include an event's, or nil if the log does not have it.
   private let read: (EventSequence) throws -> BatchPart?
   private var last: BatchPart?
-  /// The last result. A group has thousands of entries, which all ask for it.
+  /// The most recently read operation. It is cached because a group can have thousands of entries
+  /// that all need it.
   private var result: (logged: DecidedOperation, moment: PaymentMoment)?
 
   package init(read: @escaping (EventSequence) throws -> BatchPart?) { self.read = read }
 
-  /// The operation or the expiry of an event, with its outcome unread. Throws if it is neither.
+  /// Returns the operation or the expiry of an event, with its outcome unread. Throws if it is
+  /// neither.
   mutating func operation(at sequence: EventSequence) throws -> DecidedOperation {
     try timedOperation(at: sequence).logged
   }
 
-  /// The same with the interval of its true time.
+  /// Returns the operation of an event, together with the interval that contains its true time.
   mutating func timedOperation(
     at sequence: EventSequence
   ) throws -> (logged: DecidedOperation, moment: PaymentMoment) {
@@ -90,7 +92,8 @@ package struct OperationReader {
 }
 
 extension AccountResource {
-  /// The steps of these events, which ascend, each as its credit. The sums of these mean nothing.
+  /// Returns the credit entry of each step of these events, which must ascend. The running sums in
+  /// these entries are not valid.
   package func steps(at sequences: [EventSequence], for purpose: ReadPurpose)
     async throws(ReadProblem) -> [[NamedEntry]]
   {
@@ -109,10 +112,10 @@ extension AccountResource {
 }
 
 extension NodeResources {
-  /// Most ids, accounts or entries that one read looks up on the node's event loop.
+  /// The maximum number of ids, accounts or entries that one read looks up on the node's event
+  /// loop.
   static let shortLookupCountMax = 128
 
-  /// See ``AccountResource/withLedger(isLong:_:)``.
   func withLedger<Value: Sendable>(
     isLong: Bool = false, _ body: @escaping @Sendable (inout LedgerState) -> Value
   ) async throws(HTTPProblem) -> Value {
@@ -134,7 +137,7 @@ extension NodeResources {
     }
   }
 
-  /// The same for a task.
+  /// Confirms a read and calls `body` on the node loop, for callers that run in a task.
   func readLedger<Value: Sendable>(
     _ consistency: ReadConsistency, _ body: @escaping @Sendable (inout LedgerState) -> Value
   ) async throws(HTTPProblem) -> Value {
@@ -152,7 +155,6 @@ extension NodeResources {
     return known
   }
 
-  /// See ``AccountResource/readFiles(for:_:)``.
   func readFiles<Value: Sendable>(
     for purpose: ReadPurpose, _ body: @escaping @Sendable (inout OperationReader) throws -> Value
   ) async throws(HTTPProblem) -> Value {

@@ -4,21 +4,21 @@ import PlainText
 import Ledger
 import Synchronization
 
-/// The answer to a list of operations. It can be thousands of times as long as its request, so it
+/// The response to a list of operations. It can be thousands of times as long as its request, so it
 /// is made part by part. The next piece is made only when the connection has taken the last one.
 package final class BatchResponse: Sendable {
-  /// An element of the request that is no operation, with its id if that can be read.
+  /// An element of the request that is not an operation, with its id if that can be read.
   struct Refused {
     let place: Int
     let problem: HTTPProblem
     let id: [UInt8]?
   }
 
-  /// An answer of up to so many bytes is sent whole, with its length: a full list of payments.
+  /// A response of up to this many bytes is sent whole, with its length: a full list of payments.
   private static let wholeByteCountMax = 16 << 20
-  /// Most elements of a part: their data stay in the processor's cache.
+  /// The maximum number of elements of a part: their data stay in the processor's cache.
   private static let partElementCountMax = 512
-  /// Most steps of a part, and of one operation.
+  /// The maximum number of steps of a part, and of one operation.
   private static let partStepCountMax = 4096
 
   /// Successive elements, and the positions of the operations among them.
@@ -26,7 +26,7 @@ package final class BatchResponse: Sendable {
     var elements, operations: Range<Int>
   }
 
-  /// Ascending.
+  /// The refused elements, in the order of the request.
   private let refused: [Refused]
   private let elementCount: Int
   private let run: OperationRun
@@ -58,7 +58,7 @@ package final class BatchResponse: Sendable {
     rest = Mutex((parts + [last])[...])
   }
 
-  /// The whole answer, or its first bytes.
+  /// Returns the whole response, or its first bytes.
   func beginning() async -> HTTPAnswer {
     var pieces = await nextParts()
     while !isOver, pieces.reduce(0, { $0 + $1.count }) <= Self.wholeByteCountMax {
@@ -70,7 +70,7 @@ package final class BatchResponse: Sendable {
     return answer
   }
 
-  /// The whole response, if the results of all operations are at hand.
+  /// Returns the whole response, if the results of all operations are at hand.
   func whole(with results: [OperationRun.Outcome]) -> HTTPAnswer {
     let all: Part = Part(elements: 0..<elementCount, operations: run.operations.indices)
     var answer: HTTPAnswer = HTTPAnswer(200, text(of: all, with: results))
@@ -81,10 +81,10 @@ package final class BatchResponse: Sendable {
   /// Whether the last piece was made.
   package var isOver: Bool { rest.withLock { $0.isEmpty } }
 
-  /// The next piece of a stream.
+  /// Returns the next piece of a stream.
   package func next() async -> [UInt8] { await nextParts().reduce(into: []) { $0 += $1 } }
 
-  /// Two parts that are made side by side, or one of a dry run.
+  /// Produces the next two parts concurrently, or only one part in a dry run.
   private func nextParts() async -> [[UInt8]] {
     let (first, second) = rest.withLock { ($0.popFirst(), run.isDry ? nil : $0.popFirst()) }
     guard let first else { return [] }
@@ -117,7 +117,7 @@ package final class BatchResponse: Sendable {
     return json.bytes
   }
 
-  /// Writes the members of the operation at `place`. `result`: nil if the run needs none.
+  /// Writes the members of the operation at `place`. `result` is nil if the run needs none.
   private func write(_ place: Int, _ result: OperationRun.Outcome?, to json: inout JSONWriter) {
     if run.wantsEntries, case .success(let decided)? = result {
       return run.node.text.members(of: decided, for: reader, into: &json)

@@ -12,8 +12,8 @@ final class DryRun: Sendable {
 
   private init(_ trial: consuming DryRunLedger) { self.trial = Mutex(trial) }
 
-  /// `checkedPrefixes`: of the accounts whose limits are checked; nil for all. `long`: the purpose
-  /// under which it reads files if it needs many look-ups.
+  /// Begins a dry run. Limits are checked for accounts under `checkedPrefixes`, or for all if that
+  /// is nil. If the run needs many look-ups, it reads files under the purpose `long`.
   static func begin(
     _ operations: [ClientOperation], checkedPrefixes: [[UInt8]]?, long: ReadPurpose,
     _ node: NodeResources
@@ -41,18 +41,18 @@ final class DryRun: Sendable {
     }
   }
 
-  /// Those of its operations whose ids the log does not have.
+  /// Returns the dry run's operations whose ids are not in the log yet.
   func newOperations(among operations: [ClientOperation]) -> [ClientOperation] {
     zip(operations, trial.withLock { $0.known }).filter { $1 == .new }.map(\.0)
   }
 
-  /// The outcomes of the next operations.
+  /// Returns the outcomes of the next operations.
   func next(_ count: Int) -> [DryRunOutcome] {
     trial.withLock { trial in (0..<count).map { _ in trial.next() } }
   }
 
-  /// The same as answers. Those with a known id get the answer of a repetition, which is read from
-  /// the log unless the client wants only its outcome.
+  /// Returns the results of the next operations. An operation with a known id gets the result of a
+  /// retry, which is read from the log unless the client wants only the outcome.
   func next(
     _ operations: ArraySlice<ClientOperation>, wantsEntries: Bool, _ node: NodeResources
   ) async throws(HTTPProblem) -> [OperationRun.Outcome] {

@@ -12,7 +12,7 @@ import HybridTime
 struct DuplicateWindow {
   let seconds: Int64
 
-  /// Nil if the rule is off.
+  /// Returns nil if the rule is off.
   init?(_ policy: ClusterPolicy) {
     seconds = policy[.duplicateWindowSeconds]
     guard seconds > 0 else { return nil }
@@ -20,7 +20,8 @@ struct DuplicateWindow {
 
   var nanoseconds: Int64 { seconds * 1_000_000_000 }
 
-  /// The id of a payment in a window: the window's start, as in a ULID, and 80 bits of SHA-256.
+  /// Returns the id of a payment in a window: the window's start, as in a ULID, and 80 bits of
+  /// SHA-256.
   ///
   /// `ignored` is ``PaymentBody/ignoredContent(_:)``.
   ///
@@ -66,8 +67,8 @@ extension NodeResources {
   /// Whether a single payment without an id gets one from its contents.
   var derivesIDs: Bool { DuplicateWindow(status.publishedPolicy()) != nil }
 
-  /// The id of a single payment by its contents. Nil if the rule is off, or if the request is
-  /// invalid. `parse` returns nil if the client has given an id.
+  /// Returns the id of a single payment by its contents. Returns nil if the rule is off, or if the
+  /// request is invalid. `parse` returns nil if the client has given an id.
   func idByContent(
     _ parse: (PaymentRules) throws(HTTPProblem) -> AnonymousPayment?
   ) async throws(HTTPProblem) -> DerivedID? {

@@ -8,12 +8,12 @@ import PlainText
 /// Filters, order and page of an account's entries.
 struct EntriesQuery: Sendable {
   static let parameters = ["currency", "from", "to", "reference", "order", "limit", "cursor"]
-  /// Most entries that one request reads. With a filter its page may be short, and its cursor goes
-  /// on with the search.
+  /// The maximum number of entries that one request reads. With a filter its page may be short, and
+  /// its cursor continues with the search.
   static let readCountMax = 2000
 
   let limit: Int
-  /// Only entries with a corrected time from `from` on and before `to`, nanoseconds since 1970.
+  /// Only entries with a corrected time from `from` on and before `to`, in nanoseconds since 1970.
   let from, to: Int64?
   /// Only entries of payments with this reference.
   let reference: [UInt8]?
@@ -51,7 +51,7 @@ struct EntriesQuery: Sendable {
 /// A page of an account's entries while it is being filled.
 private struct EntriesPage: Sendable {
   let query: EntriesQuery
-  /// The numbers of the entries that it has not passed yet.
+  /// The numbers of the entries that the page has not passed yet.
   var rest: Range<UInt64>
   var entries: [BookEntry] = []
   private var readCount: Int = 0
@@ -93,8 +93,8 @@ private struct EntriesPage: Sendable {
     }
   }
 
-  /// The text of the page with these records; nil if it needs a name or an operation from
-  /// elsewhere.
+  /// Returns the text of the page with these records, or nil if it needs a name or an operation
+  /// from elsewhere.
   func text(with records: EntryRecords) -> [UInt8]? {
     guard records.unnamed.isEmpty, let found = records.entries.withOwnReferences else { return nil }
     var page: EntriesPage = self
@@ -156,7 +156,7 @@ extension NodeResources {
     }
   }
 
-  /// The numbers of the entries that may lie between a query's times.
+  /// Returns the numbers of the entries that may lie between a query's times.
   private func numbers(inPeriodOf query: EntriesQuery, of key: AccountKey)
     async throws(HTTPProblem) -> Range<UInt64>
   {

@@ -12,7 +12,7 @@ struct EntryRecords: Sendable {
   private typealias Record = (entry: Entry, logged: DecidedOperation, moment: PaymentMoment)
 
   private let key: AccountKey
-  /// In descending order, in which the results are read fastest.
+  /// The records in descending order, in which the results files are read fastest.
   private var records: [Record] = []
   private var names: [Int: AccountKey] = [:]
 

@@ -89,13 +89,13 @@ extension Endpoint {
 }
 
 extension NodeResources {
-  /// See `StepArchive.facts(of:)`.
+  /// Returns the stored facts about these steps (see `StepArchive.facts(of:)`).
   fileprivate func facts(of sequence: EventSequence) async throws(HTTPProblem) -> [StepFacts] {
     let archive = try await withLedger { $0.stepArchive }
     return try await readFiles(for: .shortRequest) { _ in try archive.facts(of: sequence) }
   }
 
-  /// The operations that made holds, from the log.
+  /// Returns the operations that made holds, from the log.
   fileprivate func operations(of holds: [NamedFacts]) async throws(HTTPProblem) -> [ClientOperation]
   {
     try await readFiles(for: holds.count > 1 ? .longRead : .shortRequest) { reader in
@@ -103,7 +103,7 @@ extension NodeResources {
     }
   }
 
-  /// The steps of each operation, with the minor units that were refunded of each.
+  /// Returns the steps of each operation, with the minor units that were refunded of each.
   func refunded(of steps: [[NamedEntry]]) async throws(HTTPProblem) -> [[(NamedEntry, Int128)]] {
     guard steps.contains(where: { !$0.isEmpty }) else { return steps.map { _ in [] } }
     let archive = try await withLedger { $0.stepArchive }
@@ -114,7 +114,8 @@ extension NodeResources {
 }
 
 extension StepArchive {
-  /// The steps of one operation, with the minor units that were refunded of each. Reads files.
+  /// Returns the steps of one operation, with the minor units that were refunded of each. Reads
+  /// files.
   func refunded(of steps: [NamedEntry]) throws -> [(NamedEntry, Int128)] {
     let all: [StepFacts] = try steps.first.map { try facts(of: $0.entry.sequence) } ?? []
     return steps.map { step in

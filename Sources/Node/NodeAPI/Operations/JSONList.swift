@@ -4,8 +4,9 @@ import PlainText
 
 /// Finds the elements of a list in JSON: an array, or one value in each line.
 package enum JSONList {
-  /// The places of the elements. Throws if there are more than `countMax`, or if an array is not
-  /// valid JSON as a whole: then nobody can tell its elements apart. Empty lines are skipped.
+  /// Returns the places of the elements. Throws if there are more than `countMax`, or if an array
+  /// is not valid JSON as a whole: then nobody can tell its elements apart. Empty lines are
+  /// skipped.
   package static func elements(
     _ bytes: borrowing RawSpan, isLines: Bool, countMax: Int
   ) throws(HTTPProblem) -> [Range<Int>] {
@@ -22,14 +23,14 @@ package enum JSONList {
     return elements
   }
 
-  /// Whether the first value is an object.
+  /// Returns whether the first value is an object.
   static func beginsWithObject(_ bytes: borrowing RawSpan) -> Bool {
     var scanner = JSONScanner(bytes)
     return (try? scanner.value(in: bytes)) == .object
   }
 
-  /// The first value, and the places of its elements if it is an array. Stops after `countMax`
-  /// elements; otherwise the whole text is checked.
+  /// Returns the first value, and the places of its elements if it is an array. Stops after
+  /// `countMax` elements; otherwise the whole text is checked.
   private static func array(
     _ bytes: borrowing RawSpan, countMax: Int
   ) throws(JSONError) -> (JSONValue, [Range<Int>]) {

@@ -6,14 +6,14 @@ import Ledger
 /// The outcome that the ledger has for an id, before the operation is read from the log. A batch
 /// response without entries says no more than this.
 struct KnownOutcome: Sendable {
-  /// Zero in a dry run.
+  /// The event's sequence number, or zero in a dry run.
   let sequence: EventSequence
   let code: OutcomeCode
   var isDuplicate = false
 }
 
 extension KnownOutcome {
-  /// Nil if the id is unknown.
+  /// Returns nil if the id is unknown.
   init?(_ lookup: TransactionLookup) {
     switch lookup {
     case .applied(let sequence): self.init(sequence: sequence, code: .applied)
@@ -30,7 +30,7 @@ extension KnownOutcome {
 }
 
 extension DecidedOperation {
-  /// An operation without entries, and with no more than the code of a rejection.
+  /// Creates an operation without entries, and with no more than the code of a rejection.
   init(_ operation: ClientOperation, _ known: KnownOutcome) {
     self.init(
       operation, sequence: known.sequence,

@@ -11,7 +11,7 @@ extension NodeResources {
     try await confirm(query.consistency())
   }
 
-  /// The parameter `currency`; USD if it is absent.
+  /// Returns the parameter `currency`; USD if it is absent.
   func currency(_ query: QueryText) async throws(HTTPProblem) -> Currency {
     if let currency = rules.currency(query["currency"]) { return currency }
     var rules = rules
@@ -22,14 +22,14 @@ extension NodeResources {
     return currency
   }
 
-  /// The account that a request's path and query name, as it is now.
+  /// Returns the account that a request's path and query name, as it is now.
   func account(
     named request: EndpointRequest
   ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
     try await account(Array(request.name.utf8), in: request)
   }
 
-  /// The same with a name from elsewhere.
+  /// Returns the current state of an account whose name does not come from the request's path.
   func account(
     _ given: [UInt8], in request: EndpointRequest
   ) async throws(HTTPProblem) -> (key: AccountKey, state: AccountState) {
@@ -37,7 +37,7 @@ extension NodeResources {
     return (key, try await read(key, for: request) { _, state in state })
   }
 
-  /// The key of an account that the client may use, in the currency of the request's query.
+  /// Returns the key of an account that the client may use, in the currency of the request's query.
   func key(_ name: [UInt8], in request: EndpointRequest) async throws(HTTPProblem) -> AccountKey {
     AccountKey(
       name: try request.party.accountName(name), currency: try await currency(request.query))
@@ -62,7 +62,7 @@ extension NodeResources {
     throw problem
   }
 
-  /// A name like this one among the accounts that a client may read.
+  /// Returns a name like this one among the accounts that a client may read.
   private func nearest(to name: [UInt8], for party: RequestParty) async throws(HTTPProblem)
     -> [UInt8]?
   {
@@ -71,7 +71,7 @@ extension NodeResources {
     return try await withLedger(isLong: true) { $0.nearestName(to: name, within: allowed) }
   }
 
-  /// The metadata of accounts, from the log.
+  /// Returns the metadata of accounts, from the log.
   func metadata(
     of accounts: [(key: AccountKey, state: AccountState)], isLong: Bool
   ) async throws(HTTPProblem) -> [Metadata] {

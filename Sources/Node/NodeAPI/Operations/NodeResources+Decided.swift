@@ -85,8 +85,8 @@ extension NodeResources {
     return (read, results.2, results.3)
   }
 
-  /// The accounts of the steps of each operation. `applied`: the places of those that have any, in
-  /// the order of the log.
+  /// Returns the accounts of the steps of each operation. `applied` is the places of those that
+  /// have any, in the order of the log.
   private func moves(
     of logged: [DecidedOperation], applied: [Int], for purpose: ReadPurpose
   ) async throws(HTTPProblem) -> [[(sender: AccountKey, receiver: AccountKey)]] {

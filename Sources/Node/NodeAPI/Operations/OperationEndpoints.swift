@@ -98,7 +98,8 @@ extension Endpoint {
             guard let id, try fields.text("transaction_id") == nil else { return }
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
           }.operation
-          // Later elements may use it. If the ledger has other decimals, it rejects them.
+          // Later elements may use the new currency. If the ledger already has it with other
+          // decimals, it rejects them.
           if let new = operation.content.definedCurrency { rules.definedCurrencies.insert(new) }
           list.operations.append(operation)
         } catch {
@@ -127,8 +128,8 @@ extension QueryText {
 typealias ParsedOperation = (operation: ClientOperation, hasOwnID: Bool)
 
 extension RequestParty {
-  /// Parses an operation of this party, and checks its rights. `complete` adds the fields that are
-  /// outside the body.
+  /// Parses an operation of this party, and checks its permissions. `complete` adds the fields that
+  /// are outside the body.
   func operation(
     _ body: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID,
     complete: (inout OperationFields) throws(OperationError) -> Void

@@ -23,7 +23,7 @@ extension Endpoint {
 }
 
 extension NodeResources {
-  /// The response to a look-up of an operation that the ledger has decided.
+  /// Returns the response to a look-up of an operation that the ledger has decided.
   ///
   /// Only the operation's record names its accounts, so one job reads that before the ledger can be
   /// asked for their rows. A second job reads the results and writes the JSON.

@@ -12,13 +12,13 @@ final class OperationRun: Sendable {
 
   let node: NodeResources
   let operations: [ClientOperation]
-  /// It has a result for each operation, unless this is a dry run.
+  /// The submission, which has a result for each operation unless this is a dry run.
   private let submitted: SubmissionAnswer
   private let dry: DryRun?
   private let party: RequestParty
   /// Whether the client wants more than the outcome and the sequence of each operation.
   let wantsEntries: Bool
-  /// False if ``outcome(at:)`` says all that the client wants and may know.
+  /// `needsResults` is false if ``outcome(at:)`` says all that the client wants and may know.
   let needsResults: Bool
 
   fileprivate init(
@@ -30,17 +30,17 @@ final class OperationRun: Sendable {
     needsResults = wantsEntries || dry != nil || operations.contains { $0.scope != nil }
   }
 
-  /// Whether it is a dry run. Its results must be read in order, each once.
+  /// Whether the run is a dry run. Its results must be read in order, each once.
   var isDry: Bool { dry != nil }
 
-  /// Whether its response may be too long to be written on a connection's event loop. A refund of
-  /// a few bytes can return a whole group.
+  /// Whether the request's response may be too long to be written on a connection's event loop. A
+  /// refund of a few bytes can return a whole group.
   var isLong: Bool {
     operations.count > ShortRequest.stepCountMax
       || operations.reduce(0) { $0 + $1.content.stepCountMax } > ShortRequest.stepCountMax
   }
 
-  /// The results of some operations, as their client may see them.
+  /// Returns the results of some operations, as their client may see them.
   func results(_ part: Range<Int>) async -> [Outcome] {
     let requests = operations[part]
     do throws(HTTPProblem) {
@@ -55,14 +55,15 @@ final class OperationRun: Sendable {
       return shown.map { $0.map { named.popFirst() ?? $0 } }
     } catch {
       guard !isDry else { return requests.map { _ in .failure(error) } }
-      // They are in the log, so the client must not take this for a refusal.
+      // The operations are in the log, so the client must not mistake this error for a refusal.
       return part.map { place in
         outcome(at: place).flatMap { _ in .failure(.operationInDoubt(operations[place].id)) }
       }
     }
   }
 
-  /// Only repetitions are read from the log and its results, and what a very long list has made.
+  /// Returns the operations' results. Files are read only for retries, and for the entries of a
+  /// very long batch request.
   private func decided(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
     var (outcomes, unread) = decidedInMemory(part)
     for (waiting, decided) in zip(unread, try await node.decided(unread.map(\.known))) {
@@ -71,7 +72,7 @@ final class OperationRun: Sendable {
     return outcomes
   }
 
-  /// The results as far as the submission has them, and those that must be read from files.
+  /// Returns the results as far as the submission has them, and those that must be read from files.
   fileprivate func decidedInMemory(_ part: Range<Int>) -> (
     outcomes: [Outcome], unread: [(place: Int, known: KnownOutcome)]
   ) {
@@ -98,7 +99,7 @@ final class OperationRun: Sendable {
       ? all[place] : nil
   }
 
-  /// What the submission says of an operation. Precondition: this is no dry run.
+  /// Returns what the submission says of an operation. Precondition: this is not a dry run.
   func outcome(at place: Int) -> Result<KnownOutcome, HTTPProblem> {
     switch submitted.results[place] {
     case .applied(let sequence, _, _):
@@ -117,11 +118,14 @@ final class OperationRun: Sendable {
 }
 
 extension NodeResources {
-  /// Most steps that the ledger makes for one submission while other clients' payments wait.
+  /// The maximum number of steps that the ledger makes for one submission while other clients'
+  /// payments wait.
   private static let submittedStepCountMax = 8192
-  /// Most submissions of a request whose entries stay in memory until they are written.
+  /// The maximum number of submissions of a request whose entries stay in memory until they are
+  /// written.
   private static let wantingCountMax = 4
-  /// An original that is read from files counts as so many steps: its batch may have 1 MiB.
+  /// Reading an original from the log counts as this many steps, because its batch may be 1 MiB
+  /// long.
   private static let readStepCount = 128
 
   /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
@@ -143,8 +147,8 @@ extension NodeResources {
     return OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, for: party, self)
   }
 
-  /// Prepares one operation to be applied without a task; nil if it needs one. Only a newly applied
-  /// operation gets its response at once. Every other result continues like that of a task.
+  /// Prepares one operation to be applied without a task. Returns nil if it needs one. Only a newly
+  /// applied operation gets its response at once. Every other result continues like that of a task.
   func shortWrite(
     _ operation: ClientOperation, wantsEntries: Bool, for party: RequestParty,
     respond: @escaping @Sendable (OperationRun, [OperationRun.Outcome]) -> HTTPAnswer

@@ -5,7 +5,8 @@ import HybridTime
 import PlainText
 
 extension AnswerText {
-  /// Writes the members of an operation's answer. `reader`: whose balances the client may read.
+  /// Writes the members of an operation's response. `reader` says whose balances the client may
+  /// read.
   func members(
     of decided: DecidedOperation, for reader: RequestParty?,
     hiding hidden: HiddenParts = HiddenParts(), into json: inout JSONWriter
@@ -60,7 +61,7 @@ extension AnswerText {
 }
 
 extension JSONWriter {
-  /// Writes the members of an operation's answer in a list without entries.
+  /// Writes the members of an operation's response in a list without entries.
   mutating func members(of outcome: KnownOutcome, id: TransactionID, unchecked: [[UInt8]]) {
     member("transaction_id", utf8: id.bytes)
     status(outcome)

@@ -41,8 +41,9 @@ extension OpenChecks {
 }
 
 extension NodeResources {
-  /// Parses a request, and parses it again if the cluster knows more than this node did. `checks`
-  /// finds what is open in a batch request, whose invalid elements are not thrown.
+  /// Parses a request, and parses it again if the cluster knows currencies or ids that this node
+  /// did not. The invalid elements of a batch request do not throw, so `checks` collects their open
+  /// questions.
   func parsing<Value>(
     checks: (Value) -> OpenChecks = { _ in OpenChecks() },
     _ parse: (PaymentRules) throws(HTTPProblem) -> Value
@@ -64,7 +65,7 @@ extension NodeResources {
     return try (rules.loggedIDs.isEmpty ? parsed : attempt(rules)).result.get()
   }
 
-  /// Those of the ids that the log has, with whatever contents.
+  /// Returns the ids that are already in the log, regardless of their operations' contents.
   func logged(among ids: [TransactionID]) async throws(HTTPProblem) -> Set<TransactionID> {
     let known = try await prechecks(ids.map { ($0, 0) })
     return Set(zip(ids, known).filter { $1 != .new }.map(\.0))

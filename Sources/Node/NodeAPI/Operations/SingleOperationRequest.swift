@@ -30,7 +30,7 @@ struct SingleOperationRequest {
     }
   }
 
-  /// The request without a task; nil if it needs one.
+  /// Prepares the request to run without a task, or returns nil if it needs one.
   func short() throws(HTTPProblem) -> ShortRequest? {
     guard !isDry else { return nil }
     let parsed: ParsedOperation = try parse(node.rules)
@@ -94,7 +94,7 @@ struct SingleOperationRequest {
 }
 
 extension Endpoint {
-  /// An endpoint that makes one operation. `variable` is the field that the path gives.
+  /// Creates an endpoint that makes one operation. `variable` is the field that the path gives.
   convenience init(
     _ method: String, _ path: String, for roles: [AccessRole],
     alsoAdmitting others: [AccessRole] = [], _ summary: String,

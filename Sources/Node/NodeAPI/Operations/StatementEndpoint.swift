@@ -6,9 +6,9 @@ import Bytes
 import HybridTime
 
 extension Endpoint {
-  /// Most entries in a node's statement.
+  /// The maximum number of entries in a node's statement.
   static let statementCountMax: Int = 100_000
-  /// Number of entries whose whole operations are in memory at a time.
+  /// The number of entries whose whole operations are in memory at a time.
   static let statementPartCount: Int = 1024
   /// The media types of the forms of a statement.
   static let statementTypes: [(format: Statement.Format, type: String)] = [
@@ -62,7 +62,7 @@ extension Endpoint {
       guard !dated.isCut else { throw .statementTooLong }
       return (dated.count, { () async throws(HTTPProblem) in try await dated.statement(node) })
     }
-    // Before the entries, so that they include all that was logged by this time.
+    // The time is read before the entries, so that they include everything that was logged by then.
     let logTime: Int64 = await Self.logTime(past: period.upperBound, node)
     let (numbers, opening, last) = try await node.budget.run(in: .page) {
       () async throws(HTTPProblem) in
@@ -80,8 +80,8 @@ extension Endpoint {
     return (numbers.count, read)
   }
 
-  /// Whether an entry after an event is backdated to a day that begins before a time. The figures
-  /// do not depend on that, so the statement does not fail while the index is being built.
+  /// Returns whether an entry after an event is backdated to a day that begins before a time. The
+  /// figures do not depend on that, so the statement does not fail while the index is being built.
   private static func hasEntry(
     of key: AccountKey, after event: EventSequence?, datedBefore time: Int64, _ node: NodeResources
   ) async -> Bool {
@@ -95,7 +95,8 @@ extension Endpoint {
     return found?.isEmpty == false
   }
 
-  /// The log's time. If only an idle log has not passed the cut-off yet, this moves it there.
+  /// Returns the log's time. If only an idle log has not passed the cut-off yet, this moves it
+  /// there.
   private static func logTime(past boundary: Int64, _ node: NodeResources) async -> Int64 {
     var time: Int64 { node.status.status().ledgerTime.wallNanoseconds }
     guard Statement.isPast(boundary, atLogTime: node.wallNanoseconds()) else { return time }
@@ -106,8 +107,8 @@ extension Endpoint {
     return time
   }
 
-  /// The entries of the period, and those around it whose stamps reach into it. `last`: the last
-  /// event that may have one of them; nil if the log ends there.
+  /// Returns the entries of the period, and those around it whose timestamps reach into it. `last`
+  /// is the last event that may have one of them, or nil if the log ends there.
   private static func numbers(
     of key: AccountKey, near period: Range<Int64>, _ node: NodeResources
   ) async throws(HTTPProblem) -> (Range<UInt64>, before: AccountSums, last: EventSequence?) {
@@ -127,7 +128,7 @@ extension Endpoint {
       return (first, max(first, ends.compactMap(\.self).max() ?? first))
     }
     let sums = try await node.sums(of: key, after: [first, last])
-    // Earlier stamps belong to the period if they were logged late. This is a binary search for
+    // Earlier timestamps belong to the period if they were logged late. This is a binary search for
     // the first such entry, which begins with the last one because there is rarely any.
     var (low, high, probe) = (UInt64(0), sums[0].entryCount, sums[0].entryCount)
     while low < high {
@@ -163,7 +164,8 @@ extension Endpoint {
         throw .statementTooLong
       }
     }
-    // Back from the period, until the holds that were found explain what is held.
+    // This walks backward from the period until the holds that it has found add up to the held
+    // amount.
     let held = statement.closing.heldIn + statement.closing.heldOut
     var earlier = (1..<all.lowerBound).suffix(statementCountMax)
     while holds.reserved < held, !earlier.isEmpty {

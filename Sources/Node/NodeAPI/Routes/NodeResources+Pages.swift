@@ -11,7 +11,7 @@ extension NodeResources {
   private static let bufferedByteCountMax: Int = 64 << 10
 
   /// Responds with the page that `read` returns. Its text is written below the priority of
-  /// payments. `entryCount`: how many entries of an account it keeps in memory.
+  /// payments. `entryCount` says how many entries of an account it keeps in memory.
   func page(
     entryCount: Int = 0, _ read: () async throws(HTTPProblem) -> PageText
   ) async throws(HTTPProblem) -> HTTPAnswer {

@@ -7,7 +7,7 @@ import Replica
 enum ShortRequest {
   /// The longest body that is parsed on its connection's event loop.
   static let byteCountMax: Int = 4096
-  /// The maximum number of postings in a response that is written there.
+  /// The maximum number of postings in a response that is written on the connection's event loop.
   static let stepCountMax: Int = 128
 
   /// Submits one operation. `finish` runs on the connection's loop.
@@ -83,10 +83,10 @@ extension NodeResources {
 }
 
 extension Endpoint {
-  /// Whether some of its requests need no task.
+  /// Whether some of the endpoint's requests need no task.
   package var hasShortcut: Bool { shortcut != nil }
 
-  /// Whether a request with this body starts on the event loop of its connection.
+  /// Returns whether a request with this body starts on the event loop of its connection.
   func isShort(_ body: ByteBuffer) -> Bool {
     hasBody ? body.readableBytes <= ShortRequest.byteCountMax : isShortRead
   }

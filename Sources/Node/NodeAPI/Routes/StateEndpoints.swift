@@ -8,7 +8,7 @@ package enum StateOffer: Sendable {
   case ready(String)
   /// The files are being hashed.
   case preparing
-  /// It has no such snapshot.
+  /// The node has no such snapshot.
   case absent
   /// A file cannot be read, for this reason.
   case failed(String)
@@ -16,10 +16,11 @@ package enum StateOffer: Sendable {
 
 /// Serves a snapshot with the files of ids and results that belong to it.
 package protocol StateResource: Sendable {
-  /// The newest snapshot at or before a batch. Its files stay readable while they are requested.
+  /// Returns the newest snapshot at or before a batch. Its files stay readable while they are
+  /// requested.
   func state(through index: LogIndex) async throws(ReadProblem) -> StateOffer
 
-  /// A part of a listed file; nil if the node no longer has it.
+  /// Returns a part of a listed file, or nil if the node no longer has it.
   func bytes(ofState name: String, from offset: UInt64) async throws(ReadProblem) -> [UInt8]?
 }
 

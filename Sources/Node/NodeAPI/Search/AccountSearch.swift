@@ -11,7 +11,7 @@ struct AccountSearch: Sendable {
     "prefix", "containing", "currency", QueryText.pairParameter, "limit", "cursor", "state",
     "balance_min", "balance_max",
   ]
-  /// After so many candidates from the index, the page ends early.
+  /// After this many candidates from the index, the page ends early.
   private static let candidateCountMax = 4096
   private static let roundCount = 128
 
@@ -62,7 +62,8 @@ struct AccountSearch: Sendable {
     return (page, try await node.metadata(of: page.accounts, isLong: true))
   }
 
-  /// The index has the accounts that ever had a pair. Their present metadata decides.
+  /// Finds accounts by metadata. The index lists every account that ever had a pair, so their
+  /// current metadata is checked.
   private func labelled(_ node: NodeResources, _ store: StoreSnapshot) async throws(HTTPProblem)
     -> (Page, [Metadata])
   {
@@ -91,7 +92,8 @@ struct AccountSearch: Sendable {
     return (page, shown)
   }
 
-  /// Those of the pair whose accounts reach furthest: it is the rarest one here.
+  /// Returns the candidates of the rarest requested pair, which is the one whose page of accounts
+  /// reaches furthest.
   private func candidates(in store: StoreSnapshot, _ prefix: [UInt8], after last: AccountKey?)
     throws
     -> [AccountKey]

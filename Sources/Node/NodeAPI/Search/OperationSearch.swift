@@ -24,17 +24,17 @@ extension Endpoint {
   ]
 }
 
-/// Makes one page of a search. The index gives candidates; their records and the reader's rights
-/// decide.
+/// Makes one page of a search. The index gives candidates; their records and the reader's
+/// permissions decide.
 private struct OperationSearch: Sendable {
-  /// After so many candidates, or so much time, the page ends early.
+  /// A page ends early after this many candidates, or after this much time.
   private static let candidateCountMax = 4096
   private static let patience = Duration.seconds(1)
-  /// So it does after so many members and steps.
+  /// A page also ends early after this many legs and steps.
   private static let stepCountMax = 8192
-  /// A page also ends when its annotations have so many bytes.
+  /// A page also ends when its annotations have this many bytes.
   private static let annotationByteCountMax: Int = 512 << 10
-  /// Candidates that are read at once.
+  /// The number of candidates that are read at once.
   private static let roundCount = 128
 
   let query: SearchQuery
@@ -100,7 +100,7 @@ private struct OperationSearch: Sendable {
     return (found, nil)
   }
 
-  /// The events that the cursor and the times leave.
+  /// Returns the range of events that remains after applying the cursor and the time filters.
   private func events() async throws(HTTPProblem) -> Range<UInt64> {
     var events = 1..<store.state.sequence.rawValue + 1
     if let cursor = query.cursor?.rawValue {
@@ -115,7 +115,7 @@ private struct OperationSearch: Sendable {
       ?? 0..<0
   }
 
-  /// The next operations that may match, ascending, and the events that remain.
+  /// Returns the next operations that may match, in ascending order, and the events that remain.
   private func candidates(among events: Range<UInt64>, countMax: Int) async throws(HTTPProblem)
     -> ([DecidedOperation], rest: Range<UInt64>)
   {
@@ -137,7 +137,7 @@ private struct OperationSearch: Sendable {
     }
   }
 
-  /// The same from the log alone.
+  /// Finds the next candidates by scanning the log, without the index.
   private func scanned(among events: Range<UInt64>, _ index: BookIndex) async throws(HTTPProblem)
     -> ([DecidedOperation], rest: Range<UInt64>)
   {
@@ -155,7 +155,7 @@ private struct OperationSearch: Sendable {
     return (found, rest)
   }
 
-  /// Those that the reader may read, and that match by what it sees.
+  /// Returns the candidates that the reader may read, and whose visible parts match the query.
   private func confirmed(_ candidates: [DecidedOperation]) async throws(HTTPProblem)
     -> [DecidedOperation]
   {

@@ -62,7 +62,7 @@ package struct SearchQuery: Sendable {
     cursor = sequence
   }
 
-  /// Parses a query of a client with all rights, for the fuzzer.
+  /// Parses a query of a client with all permissions, for the fuzzer.
   package init(text: Substring) throws(HTTPProblem) {
     let request = EndpointRequest(query: try QueryText(text, known: Self.parameters))
     try self.init(
@@ -101,7 +101,8 @@ extension QueryText {
     }
   }
 
-  /// The parameters `metadata.KEY`, by their keys. Throws for one that the index does not have.
+  /// Returns the parameters `metadata.KEY`, by their keys. Throws for one that the index does not
+  /// have.
   func metadata(among terms: IndexedTerms) throws(HTTPProblem) -> [SearchTerm] {
     var found: [SearchTerm] = []
     for (name, value) in pairs where name.utf8.starts(with: Self.pairStart) {

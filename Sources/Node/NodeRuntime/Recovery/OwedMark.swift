@@ -10,8 +10,8 @@ struct OwedMark<FileSystem: LogFileSystem> {
   let files: FileSystem
   let directory: String
 
-  /// The number of marks that the log must reach; 0 if no file is left. Removes the files of the
-  /// `committedCount` marks that the log has.
+  /// Returns the number of marks that the log must reach, or 0 if no file is left. Removes the
+  /// files of the `committedCount` marks that the log has.
   func count(beyond committedCount: UInt32) throws(LogError) -> UInt32 {
     var owed: UInt32 = 0
     for name in try wrapping({ () throws(FileError) in try files.list(directory) })

@@ -1,12 +1,13 @@
 /// Follows the replay at a node's start, and decides when it saves its progress. The thread of the
 /// replay makes all calls.
 package protocol ReplayMonitor {
-  /// Writes a snapshot. Its argument is asked before each piece; true cancels it.
+  /// A function that writes a snapshot. It calls its argument before each piece, and stops if that
+  /// returns true.
   typealias Saving = @Sendable (_ isGivenUp: () -> Bool) throws(SnapshotProblem) -> WrittenSnapshot
 
-  /// A replay begins, with segments of so many bytes.
+  /// Reports that a replay of this many bytes begins.
   func begin(byteCount: UInt64)
-  /// So many of these bytes are read.
+  /// Reports how many bytes have been replayed.
   func advance(to byteCount: UInt64)
   /// Whether to save now, between two segments.
   var isSnapshotDue: Bool { get }

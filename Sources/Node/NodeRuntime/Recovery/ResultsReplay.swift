@@ -5,13 +5,13 @@ import Raft
 package import Replica
 package import SegmentLog
 
-/// Replays the log beside a running ledger, and writes those files of results again that are
-/// missing or damaged. It takes as much memory as that ledger. Its snapshots and its files of ids
-/// are in a directory of its own, so that a later one goes on from there.
+/// Replays the log beside a running ledger, and writes those results files again that are missing
+/// or corrupted. It takes as much memory as that ledger. Its snapshots and its files of ids are in
+/// a directory of its own, so that a later one continues from there.
 ///
 /// `@unchecked Sendable`: it cannot be copied, and nothing else refers to its ledger.
 package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked Sendable {
-  /// Why it cannot go on.
+  /// Why the replay cannot continue.
   package enum Failure: Error {
     /// The log cannot be read.
     case log(LogError)
@@ -19,17 +19,17 @@ package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked S
     case ledger(String)
   }
 
-  /// Bytes of the log in one call of ``advance()``.
+  /// The number of bytes of the log in one call of ``advance()``.
   private static var stepByteCount: Int { 256 << 10 }
 
   private let reader: LogReader<FileSystem>
   private let snapshots: SnapshotDirectory<FileSystem>
   private var recovery: ReplicaRecovery
 
-  /// The last event whose results it has checked or written.
+  /// The last event whose results the replay has checked or written.
   package var writtenThrough: EventSequence { recovery.endedThrough }
 
-  /// Goes on from the newest snapshot in `directory` that has not passed the results of `event`.
+  /// Continues from the newest snapshot in `directory` that has not passed the results of `event`.
   package init(
     _ files: FileSystem, directory: String, toward event: EventSequence,
     reader: LogReader<FileSystem>,
@@ -96,8 +96,8 @@ package struct ResultsReplay<FileSystem: LogFileSystem>: ~Copyable, @unchecked S
   }
 }
 
-/// A running ledger's results for a second one. That leaves the first one's unfinished files alone,
-/// and writes its own at once.
+/// Lets a replaying ledger share the results files of the running one. It leaves the running
+/// ledger's unfinished files alone, and writes its own immediately.
 private final class SharedResults: DerivedFileStorage {
   private let files: any DerivedFileStorage
 

@@ -34,7 +34,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
     DerivedFileDirectory(files, kind, dataDirectory: path)
   }
 
-  /// The newest snapshot at or before a batch.
+  /// Returns the newest snapshot at or before a batch.
   package func snapshot(through limit: LogIndex = LogIndex(.max)) -> SnapshotID? {
     let names: [String] = (try? files.list(path + "/snapshots")) ?? []
     return names.compactMap { SnapshotID(fileName: $0) }.filter { $0.applied <= limit }.max()
@@ -59,8 +59,8 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
     }
   }
 
-  /// Opens and checks a snapshot. A file of ids that a merge has extended beyond it is left out,
-  /// and a restore makes those ids again.
+  /// Opens and checks a snapshot. A file of ids that a merge has extended beyond it is omitted, and
+  /// a restore makes those ids again.
   package func contents(of id: SnapshotID, results ranges: [ClosedRange<EventSequence>]) throws
     -> Contents
   {
@@ -107,7 +107,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
       ledgerSeed: 0, ids: derived(.ids), results: derived(.results),
       snapshots: SnapshotDirectory(files, dataDirectory: path, clusterID: end.cluster), monitor: nil
     )
-    // These wait for the files that are being written.
+    // These calls wait for the files that are being written.
     defer { _ = (opener.ids.ranges(), opener.results.ranges()) }
     let snapshot: LoadedSnapshot = try load(SnapshotID(list.index))
     guard snapshot.ledger.lastSequence == list.lastSequence else {

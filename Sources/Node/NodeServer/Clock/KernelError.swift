@@ -11,13 +11,14 @@ import Glibc
 struct KernelError {
   private static let kernelGrowthMicroseconds = 500
   private static let growthPartsPerMillion: Int64 = 15
-  /// The value of both error fields when no daemon has written them, microseconds.
+  /// The value of both error fields when no daemon has written them, in microseconds.
   private static let unwrittenMicroseconds = 16_000_000
 
   /// The fields when they were first seen after the daemon's last update, and the monotonic time.
   private var first: (maxerror: Int, esterror: Int, nanoseconds: Int64)?
 
-  /// The bound for a state of the kernel at a monotonic time; nil if the state gives none.
+  /// Returns the bound for a state of the kernel at a monotonic time, or nil if the state gives
+  /// none.
   mutating func nanoseconds(_ state: timex, at now: Int64) -> Int64? {
     guard state.status & STA_UNSYNC == 0, (0..<Self.unwrittenMicroseconds).contains(state.maxerror),
       !Self.isUnfounded(state)
@@ -39,7 +40,7 @@ struct KernelError {
     return min(Int64(known.maxerror) * 1000 + growth, Int64(state.maxerror) * 1000) + slew
   }
 
-  /// Whether the daemon writes 0 as `maxerror`, which leaves out the path to its server and the
+  /// Returns whether the daemon writes 0 as `maxerror`, which omits the path to its server and the
   /// server's own error. systemd-timesyncd does, and writes 0 as `esterror` too. Other programs
   /// leave that field unwritten.
   private static func isUnfounded(_ state: timex) -> Bool {

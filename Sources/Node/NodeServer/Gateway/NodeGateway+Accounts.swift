@@ -6,10 +6,11 @@ import NodeAPI
 import SegmentLog
 
 extension NodeGateway: AccountResource {
-  /// Accounts that are arranged by name while payments wait: a few milliseconds of work.
+  /// The number of accounts that are sorted by name in one step. Payments wait meanwhile, for a few
+  /// milliseconds.
   private static let arrangedCount = 2000
 
-  /// Time that a read waits for a file of results that is being restored.
+  /// The time that a read waits for a results file that is being restored.
   private static let restorePatience = Duration.seconds(2)
 
   /// Each reading thread keeps its decoder, whose buffers cost more to allocate than to fill.

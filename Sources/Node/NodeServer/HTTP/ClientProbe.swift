@@ -17,7 +17,8 @@ final class ClientProbe: ChannelOutboundHandler {
     100, 400, 1000, 2500, 5000, 10_000, 15_000, 15_000,
   ]
 
-  /// The bytes that were sent, and that the response has not yet been shortened by.
+  /// The number of bytes that were sent ahead, and must still be removed from the start of the
+  /// response.
   private var aheadCount: Int = 0
   private var timer: Scheduled<Void>?
 

@@ -9,26 +9,26 @@ final class HTTPExchange {
     case admission
     /// The body is read.
     case body
-    /// The body is discarded, and the problem is the answer. The client receives it only if its
-    /// body is read.
+    /// The request is refused with this problem. Its body is read and discarded, because the client
+    /// might not receive the response otherwise.
     case refusal(HTTPProblem)
-    /// The node works on the answer, or the client has no room for all of it yet.
+    /// The node works on the response, or the client has no room for all of it yet.
     case answer
-    /// The answer is written. What is left of the request is discarded.
+    /// The response is written. What is left of the request is discarded.
     case rest
   }
 
   var facts: RequestFacts
   var step: Step = .body
   let start: NIODeadline = .now()
-  /// The party that sent it; nil until that is known.
+  /// The party that sent the request, or nil until that is known.
   var party: RequestParty?
   var body: ByteBuffer = ByteBuffer()
   /// Whether the request was read to its end.
   var isRead: Bool = false
-  /// Whether it counts in the limit of long requests.
+  /// Whether the request counts in the limit of long requests.
   var isLong: Bool = false
-  /// The number of bytes of its body that were discarded.
+  /// The number of bytes of the request's body that were discarded.
   var skippedByteCount: Int = 0
 
   init(_ facts: RequestFacts) { self.facts = facts }

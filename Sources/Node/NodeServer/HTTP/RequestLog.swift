@@ -3,9 +3,9 @@ import Logging
 import NodeAPI
 import Synchronization
 
-/// Gives each request an id, which its answer and its line in the log have.
+/// Gives each request an id, which its response and its line in the log have.
 final class RequestLog: Sendable {
-  /// Most bytes of a client's own id.
+  /// The maximum number of bytes in a client's own id.
   private static let idByteCountMax = 128
 
   private let logger: Logger
@@ -20,7 +20,7 @@ final class RequestLog: Sendable {
     prefix = "\(node.identity.id.rawValue)\(isLocal ? "s" : "")-\(start)-"
   }
 
-  /// The id of a request: its own `X-Request-Id` if that is visible ASCII, or a new one.
+  /// Returns the id of a request: its own `X-Request-Id` if that is visible ASCII, or a new one.
   func id(given: String?) -> String {
     if let given, (1...Self.idByteCountMax).contains(given.utf8.count),
       given.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
@@ -30,8 +30,8 @@ final class RequestLog: Sendable {
     return prefix + String(count.add(1, ordering: .relaxed).newValue, radix: 36)
   }
 
-  /// Logs an answer: an error as information, ten a second at most, and all others for debugging.
-  /// Paths are left out, because they have names and ids. `end`: monotonic nanoseconds.
+  /// Logs a response: an error as information, ten a second at most, and all others for debugging.
+  /// Paths are omitted, because they have names and ids. `end`: monotonic nanoseconds.
   func answered(_ id: String, _ facts: RequestFacts, status: Int, nanoseconds: Int64, end: Int64) {
     let isNoted = status >= 400 && failures.withLock { $0.take(end) } != nil
     logger.log(
@@ -42,7 +42,8 @@ final class RequestLog: Sendable {
       ].merging(Self.traceID(facts.traceParent).map { ["trace_id": "\($0)"] } ?? [:]) { $1 })
   }
 
-  /// The trace id of a valid `traceparent` (W3C Trace Context §3.2). Later versions may add parts.
+  /// Returns the trace id of a valid `traceparent` (W3C Trace Context §3.2). Later versions may add
+  /// parts.
   private static func traceID(_ field: String?) -> Substring? {
     guard let parts = field?.split(separator: "-", maxSplits: 4, omittingEmptySubsequences: false),
       parts.prefix(4).map(\.utf8.count) == [2, 32, 16, 2],

@@ -85,7 +85,7 @@ final class ResponseWriter: ChannelOutboundHandler {
     flush()
   }
 
-  /// Completes when everything that was written is sent; nil if the connection is closed.
+  /// Completes when everything that was written is sent. Returns nil if the connection is closed.
   func sent() -> EventLoopFuture<Void>? { context?.writeAndFlush(NIOAny(ByteBuffer())) }
 
   private func send(_ bytes: ByteBuffer) { context?.write(NIOAny(bytes), promise: nil) }

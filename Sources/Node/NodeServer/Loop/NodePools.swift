@@ -11,9 +11,9 @@ struct NodePools: Sendable {
   let batches = started(1)
   /// Applies large batches to the ledger, and answers long reads of it.
   let ledger = started(1)
-  /// Searches for single payments that may be old.
+  /// Searches the files of old ids for single payments.
   let searches = started(1)
-  /// Searches for the payments of lists that may be old.
+  /// Searches the files of old ids for the payments of batch requests.
   let lists = started(1)
   /// Looks up ids for readers.
   let lookups = started(1)
@@ -27,7 +27,7 @@ struct NodePools: Sendable {
   let catchUp = started(1)
   /// Scrubs and archives segments, and writes snapshots.
   let background = started(1)
-  /// Restores files of results.
+  /// Restores results files.
   let results = started(1)
   /// Makes proofs for clients.
   let proofs = started(1)

@@ -5,7 +5,7 @@ extension NodeMetrics {
   private static let witness = Metric.Label(
     "witness", "the names in evidence.witnesses", atMost: WitnessAddress.countMax)
 
-  /// How the outside witnesses answer.
+  /// The metrics about the outside witnesses' responses.
   static let witnesses = [
     NodeMetric(
       .gauge, "witness_age_seconds", unit: "seconds",

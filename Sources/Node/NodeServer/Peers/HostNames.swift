@@ -14,14 +14,15 @@ enum HostNames {
   private struct Entry {
     var addresses: [SocketAddress] = []
     var isLookingUp = false
-    /// Until then the first look-up may still answer. Its end sets this to the past.
+    /// The time until which the first look-up may still succeed. It is moved into the past when the
+    /// look-up ends.
     var pendingUntil = NIODeadline.now() + .seconds(10)
   }
 
   /// No address of this host is known yet.
   struct Unresolved: Error {
     let host: String
-    /// Whether the name server may still answer.
+    /// Whether the name server may still respond.
     let isPending: Bool
   }
 
@@ -29,7 +30,7 @@ enum HostNames {
   private static let entries = Mutex<[HostPort: Entry]>([:])
   private static let pollInterval = TimeAmount.milliseconds(5)
 
-  /// The addresses of a host: from a new look-up if that ends in time, else the last ones.
+  /// Returns the addresses of a host: from a new look-up if that ends in time, else the last ones.
   static func addresses(
     of host: HostPort, on loop: any EventLoop, patience: TimeAmount
   ) -> EventLoopFuture<[SocketAddress]> {

@@ -13,14 +13,15 @@ import Replica
 import SegmentLog
 import Synchronization
 
-/// Gets missing and damaged files of results again while the node serves: from a peer, or else by a
+/// Gets missing and corrupted results files again while the node serves: from a peer, or else by a
 /// replay of the log. It also sends these files to peers.
 final class ResultsRepair: ResultsRestorer {
-  /// Time that a peer has for each part.
+  /// The time that a peer has for each part.
   private static let answerLimit = TimeAmount.seconds(3)
-  /// Most parts of a file: 4 GiB.
+  /// The maximum number of parts of a file: 4 GiB.
   private static let partCountMax: UInt32 = 1 << 14
-  /// Time after which the peers are asked again, a failed replay begins anew, and an idle one ends.
+  /// The time after which the peers are asked again, a failed replay begins again, and an idle one
+  /// ends.
   private static let pause = Duration.seconds(10)
 
   private let files: DerivedFileDirectory<PosixFileSystem>
@@ -39,7 +40,8 @@ final class ResultsRepair: ResultsRestorer {
   private let saveTime = Mutex(ContinuousClock.now)
 
   private struct State {
-    /// By their first events, each with the time from which on the peers are asked for it.
+    /// The missing files, keyed by their first events. Each has the time at which the peers are
+    /// next asked for it.
     var lost: [EventSequence: (results: LostResults, due: ContinuousClock.Instant)] = [:]
     var peers: Set<NodeID> = []
     var question: (part: ResultsPart, peer: NodeID, answer: EventLoopPromise<[UInt8]>)?
@@ -63,7 +65,7 @@ final class ResultsRepair: ResultsRestorer {
   /// Whether a file is being restored.
   var isBusy: Bool { state.withLock { !$0.lost.isEmpty } }
 
-  /// Number of the files that are not restored yet.
+  /// The number of the files that are not restored yet.
   var lostCount: Int { state.withLock { $0.lost.count } }
 
   /// Restores the files that were missing at the start.
@@ -93,7 +95,7 @@ final class ResultsRepair: ResultsRestorer {
     counters.foundDamage(in: .results)
   }
 
-  /// Returns when nothing works for it any more.
+  /// Stops the repair, and returns when all its work has ended.
   func stop() async {
     let task = state.withLock { state in
       state.isStopped = true
@@ -166,7 +168,7 @@ final class ResultsRepair: ResultsRestorer {
     }
   }
 
-  /// Begins anew if the replay has passed `event`. Returns the last event with results.
+  /// Begins again if the replay has passed `event`. Returns the last event with results.
   private func advanceReplay(toward event: EventSequence) throws -> EventSequence {
     try replay.withLock { present in
       if present?.writtenThrough ?? event >= event {
@@ -188,11 +190,11 @@ final class ResultsRepair: ResultsRestorer {
 
   // MARK: Peers
 
-  /// A connection to the peer was established or closed.
+  /// Records that a connection to a peer was established or closed.
   func setConnected(_ peer: NodeID, _ isConnected: Bool) {
     state.withLock { state in
       if isConnected { state.peers.insert(peer) } else { state.peers.remove(peer) }
-      // It may have the files.
+      // The peer may have the files.
       if isConnected { state.lost = state.lost.mapValues { ($0.results, .now) } }
     }
   }
@@ -233,7 +235,7 @@ final class ResultsRepair: ResultsRestorer {
     }
   }
 
-  /// The bytes of a part; none if the peer does not answer in time.
+  /// Returns the bytes of a part, or none if the peer does not respond in time.
   private func ask(_ peer: NodeID, for part: ResultsPart) async -> [UInt8] {
     guard !Task.isCancelled else { return [] }
     let answer = transport.loop.makePromise(of: [UInt8].self)
@@ -245,7 +247,7 @@ final class ResultsRepair: ResultsRestorer {
     return (try? await answer.futureResult.get()) ?? []
   }
 
-  /// Takes a peer's answer.
+  /// Takes a peer's response.
   func received(_ part: ResultsPart, _ bytes: [UInt8], from peer: NodeID) {
     guard let question = state.withLock({ $0.question }), question.part == part,
       question.peer == peer

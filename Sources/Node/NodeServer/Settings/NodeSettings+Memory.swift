@@ -12,8 +12,8 @@ extension NodeSettings {
       + " \(neededByteCount >> 20): raise the limit, or lower ledger.payments_in_memory"
   }
 
-  /// The limit of the filter of ids. The default leaves room for a second filter, because the node
-  /// makes a new one beside the old one.
+  /// Returns the limit of the filter of ids. The default leaves room for a second filter, because
+  /// the node makes a new one beside the old one.
   func idFilterByteCount() -> Int {
     guard self[.idFilterBytes] == 0 else { return self[.idFilterBytes] }
     return max(((HostMemory.limit ?? 2 << 30) - neededByteCount) / 3, 16 << 20)

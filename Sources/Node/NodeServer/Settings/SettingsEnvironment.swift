@@ -35,8 +35,8 @@ package struct SettingsEnvironment: Sendable {
     }
   }
 
-  /// Whether Kubernetes has set the variable for a service whose name begins with `syncpay`:
-  /// `…_SERVICE_HOST`, `…_SERVICE_PORT…`, `…_PORT=tcp://…` and `…_PORT_5001_TCP…`.
+  /// Returns whether Kubernetes has set the variable for a service whose name begins with
+  /// `syncpay`: `…_SERVICE_HOST`, `…_SERVICE_PORT…`, `…_PORT=tcp://…` and `…_PORT_5001_TCP…`.
   private static func isOfKubernetes(_ name: String, _ value: String) -> Bool {
     let words = name.split(separator: "_")
     return zip(words, words.dropFirst()).contains { first, second in

@@ -12,7 +12,7 @@ import Replica
 import SegmentLog
 import ServiceLifecycle
 
-/// Those who learn how a start goes.
+/// The observers of a node's startup.
 struct StartWatch: Sendable {
   let progress: StartProgress
   let counters: NodeCounters
@@ -21,9 +21,9 @@ struct StartWatch: Sendable {
 
 /// The part of a start before the node joins its cluster.
 extension NodeAssembly {
-  /// Waits for a possible system clock, but only on a node without other members.
-  /// Other members can correct the clock of this node. A node that is alone would stamp its
-  /// payments with times that no later payment could follow.
+  /// Waits for a possible system clock, but only on a node without other members. Other members can
+  /// correct the clock of this node. A node that is alone would timestamp its payments with times
+  /// that no later payment could follow.
   static func awaitPossibleClock(
     _ clock: HostClock, isAlone: Bool, _ loop: any EventLoop, _ logger: Logger
   ) async throws {
@@ -43,10 +43,10 @@ extension NodeAssembly {
     }
   }
 
-  /// Number of 100 ms steps between two log lines about the impossible clock.
+  /// The number of 100 ms steps between two log lines about the impossible clock.
   private static var impossibleClockSteps: Int { 150 }
 
-  /// Recovers the node from its data directory. If the log is damaged, repairs it first.
+  /// Recovers the node from its data directory. If the log is corrupted, repairs it first.
   static func recover(
     _ settings: NodeSettings, _ startupEvidence: inout StartupEvidence, loop: any EventLoop,
     tls: PeerTLS?, clock: HostClock, _ watch: StartWatch
@@ -61,7 +61,7 @@ extension NodeAssembly {
     defer { trimming.cancel() }
     let channels = PeerChannels(loop: loop, tls: tls)
     var notice = await StartNotice.listen(at: settings.peerBind, channels)
-    // The loop closes it before the node binds the address again.
+    // The event loop closes the listener before the node binds the address again.
     defer { notice?.close(promise: nil) }
     if settings.isForced { try await force(settings, &startupEvidence, loop, clock, watch) }
     do {
@@ -121,7 +121,7 @@ extension NodeAssembly {
       """, metadata: ["members before": "\(before)"])
   }
 
-  /// The members whose peer addresses accept connections.
+  /// Returns the members whose peer addresses accept connections.
   private static func reachable(
     _ members: [(id: NodeID, address: HostPort)], _ loop: any EventLoop
   ) async -> [NodeID] {

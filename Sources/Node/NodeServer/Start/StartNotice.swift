@@ -4,7 +4,7 @@ import NodeAPI
 import Replica
 import Synchronization
 
-/// Answers peers while the node reads its log. Without an answer, empty nodes would count it as
+/// Answers peers while the node reads its log. Without a response, empty nodes would count it as
 /// down and start a new ledger, and `--force-new-cluster` would miss it.
 final class StartNotice: Sendable {
   private static let connectionCountMax = 64
@@ -12,7 +12,8 @@ final class StartNotice: Sendable {
 
   private let connectionCount = Atomic(0)
 
-  /// Returns the listener. Nil if the address cannot be bound: the node's transport reports that.
+  /// Returns the listener. Returns nil if the address cannot be bound: the node's transport reports
+  /// that.
   static func listen(at address: HostPort, _ channels: PeerChannels) async -> (any Channel)? {
     let notice = StartNotice()
     return try? await channels.listen(at: address) { channel in

@@ -19,7 +19,7 @@ final class StartProgress: ReplayMonitor, Sendable {
   /// The state at one moment.
   struct Report {
     let stage: Stage
-    /// From 0 to 100; nil if the stage has no measure.
+    /// From 0 to 100, or nil if the stage has no measure.
     let percent: Int?
     let secondsLeft: Int?
 
@@ -36,7 +36,7 @@ final class StartProgress: ReplayMonitor, Sendable {
     let began = ContinuousClock.now
 
     var share: Double { total == 0 ? 0 : min(1, Double(done) / Double(total)) }
-    /// The time that all of it takes at the rate so far.
+    /// The estimated duration of the whole work, at the rate so far.
     var whole: Duration? { share > 0 ? (.now - began) / share : nil }
     var left: Duration? { whole.map { $0 * (1 - share) } }
   }
@@ -52,9 +52,10 @@ final class StartProgress: ReplayMonitor, Sendable {
     var isStopping = false
   }
 
-  /// A replay that takes less writes no snapshot.
+  /// A replay that is expected to take less than this writes no snapshot.
   private static let wholeMin = Duration.seconds(2)
-  /// A restart loses at most this share of a replay, and ``intervalMax``.
+  /// A restart loses at most the replay's duration divided by this number, and never more than
+  /// ``intervalMax``.
   private static let intervalDivisor = 50
   private static let intervalMax = Duration.seconds(60)
 
@@ -78,13 +79,13 @@ final class StartProgress: ReplayMonitor, Sendable {
 
   func enter(_ stage: Stage) { state.withLock { $0.stage = stage } }
 
-  /// So many of the events for a file of old ids are read.
+  /// Reports how many events have been read to rebuild a file of old ids.
   func rebuiltIDs(_ done: UInt64, of total: UInt64) {
     state.withLock { state in
       if done == 0 { state.ids = Measure(total: total) }
       state.ids?.done = done
       guard done == total else { return }
-      // That time says nothing about the replay.
+      // The time spent on ids says nothing about the speed of the replay.
       (state.ids, state.replay) = (nil, state.replay.map { Measure(total: $0.total) })
     }
   }

@@ -11,7 +11,7 @@ import SmallHTTP
 ///
 /// `@unchecked Sendable`: its variables are used on `loop` only.
 final class StartServer: @unchecked Sendable {
-  /// A shorter start is not worth it.
+  /// Progress is reported only if the start takes longer than this.
   private static let delay = TimeAmount.milliseconds(300)
   private static let connectionCountMax = 64
 

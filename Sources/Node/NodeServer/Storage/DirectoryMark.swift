@@ -12,7 +12,7 @@ enum DirectoryMark: String {
 
   func path(in directory: String) -> String { directory + "/" + rawValue }
 
-  /// Its text; nil if there is no such file.
+  /// Returns the file's text, or nil if there is no such file.
   func text(in directory: String) -> String? {
     let files = PosixFileSystem()
     guard (try? files.list(directory).contains(rawValue)) == true else { return nil }
@@ -20,7 +20,8 @@ enum DirectoryMark: String {
     return String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self)
   }
 
-  /// Writes as much as the disk takes. A full one still takes the name, which is enough.
+  /// Writes as much of the text as fits on the disk. A full disk can still create the empty file,
+  /// which is enough.
   func write(_ text: String, in directory: String) {
     let (files, bytes) = (PosixFileSystem(), Array((text + "\n").utf8))
     let file = try? files.open(path(in: directory), .create)

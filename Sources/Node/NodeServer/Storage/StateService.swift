@@ -12,7 +12,7 @@ import Trust
 final class StateService: Sendable {
   /// An offer ends after so long without a request. That frees the space of its removed files.
   private static let idleTime: Duration = .seconds(600)
-  /// The oldest of more offers ends at once.
+  /// The maximum number of offers. Beyond it, the oldest offer ends immediately.
   private static let offerCountMax: Int = 3
 
   private enum Stage {
@@ -20,7 +20,7 @@ final class StateService: Sendable {
     /// The list is signed when it is sent, because the node's key may change until then.
     case ready(unsigned: String, message: [UInt8])
     case failed(String)
-    /// The next request gets a new list, since files change.
+    /// The list was sent. The next request gets a new one, because files change.
     case sent
   }
 
@@ -38,7 +38,7 @@ final class StateService: Sendable {
       }
     }
 
-    /// A backup that waits for a list asks for it several times a second.
+    /// Whether a backup is waiting for the list, in which case it asks several times a second.
     var isAwaited: Bool { isPreparing || hasResult && lastUse > .now - .seconds(5) }
   }
 
@@ -53,14 +53,14 @@ final class StateService: Sendable {
   /// The files that were sent since the last list. They are checked again for the next one, because
   /// the backup may have found that they no longer match their hashes.
   private let sentNames: Mutex<Set<String>> = Mutex([])
-  /// Asks the node for a snapshot in the place of a damaged one.
+  /// Asks the node for a snapshot in the place of a corrupted one.
   let replaceSnapshot: Mutex<(@Sendable (SnapshotID) -> Void)?> = Mutex(nil)
 
   init(path: String, node: NodeID, evidence: ReceiptService) {
     (self.path, self.node, self.evidence) = (path, node, evidence)
   }
 
-  /// The newest snapshot at or before a batch. Reads the directory.
+  /// Returns the newest snapshot at or before a batch. Reads the directory.
   func snapshot(through index: LogIndex) -> SnapshotID? {
     // Hashing may take longer than the node keeps a snapshot.
     offers.withLock { $0.filter { $0.key.applied <= index && $0.value.isAwaited }.keys.max() }
@@ -153,7 +153,7 @@ final class StateService: Sendable {
     }
   }
 
-  /// Nil if there is no such file, or if it cannot be read.
+  /// Returns nil if there is no such file, or if it cannot be read.
   func bytes(of name: String, from offset: UInt64, countMax: Int) -> [UInt8]? {
     guard let listed = StateList.File(name: name) else { return nil }
     let held: PosixFileSystem.File? = offers.withLock { offers in

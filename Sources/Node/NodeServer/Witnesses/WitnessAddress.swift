@@ -2,14 +2,14 @@ import Evidence
 
 /// An outside witness (C2SP tlog-witness), as `evidence.witnesses` names it.
 struct WitnessAddress: Hashable, Sendable {
-  /// Most witnesses of a node.
+  /// The maximum number of witnesses of a node.
   static let countMax = 8
 
   /// The prefix of its requests, without a slash at the end.
   let url: String
   let key: NoteKey
 
-  /// `URL#KEY`.
+  /// The address in the form `URL#KEY`.
   var description: String { "\(url)#\(key.description)" }
 
   /// Parses the entries of the setting.

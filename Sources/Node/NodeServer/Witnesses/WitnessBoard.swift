@@ -8,25 +8,26 @@ enum WitnessResult: String, CaseIterable, Sendable {
   case ahead
   /// The witness says that this log does not continue the one that it knows.
   case inconsistent
-  /// It does not know the log or its keys, or refuses the request for another reason.
+  /// The witness does not know the log or its keys, or refuses the request for another reason.
   case refused
-  /// Its answer has no valid cosignature.
+  /// The witness's response has no valid cosignature.
   case invalid
   case unreachable
 }
 
-/// What a node has of its outside witnesses. Any thread may use it.
+/// The cosignatures and statistics that a node has collected from its outside witnesses. Any thread
+/// may use it.
 final class WitnessBoard: Sendable {
-  /// One witness since the start of the node.
+  /// The statistics of one witness since the node started.
   struct Standing: Sendable {
     let address: WitnessAddress
     var counts: [WitnessResult: UInt64] = [:]
-    /// Nil before the first submission has ended.
+    /// `last` is nil before the first submission has ended.
     var last: WitnessResult?
-    /// When it last cosigned, or else when the node started.
+    /// When the witness last cosigned, or else when the node started.
     var cosignedAt = ContinuousClock.now
 
-    /// Whether receipts wait for it.
+    /// Whether receipts wait for the witness.
     var isExpected: Bool { [nil, .cosigned].contains(last) }
   }
 
@@ -57,8 +58,8 @@ final class WitnessBoard: Sendable {
     }
   }
 
-  /// The best cosigned checkpoint with at least `size` events, and whether it is not worth waiting
-  /// for a better one.
+  /// Returns the best cosigned checkpoint with at least `size` events, and whether it is not worth
+  /// waiting for a better one.
   func best(covering size: UInt64) -> (note: SignedNote?, isComplete: Bool) {
     state.withLock {
       let best = $0.checkpoints.best(covering: size)

@@ -10,10 +10,11 @@ import SegmentLog
 
 /// Submits checkpoints to one witness (C2SP tlog-witness, `add-checkpoint`).
 struct WitnessExchange: Sendable {
-  /// Time for one request with its answer.
+  /// The time for one request with its response.
   private static let answerLimit = Duration.seconds(10)
   private static let answerByteCountMax = 64 << 10
-  /// Most requests for one checkpoint: other nodes move the witness's size meanwhile.
+  /// The maximum number of requests for one checkpoint: other nodes move the witness's size
+  /// meanwhile.
   private static let requestCountMax = 5
 
   /// Why there is no cosignature.
@@ -33,7 +34,7 @@ struct WitnessExchange: Sendable {
   let address: WitnessAddress
   /// The size that the witness is believed to know.
   private var size: UInt64 = 0
-  /// Whether it gets the first three lines only.
+  /// Whether the witness gets the first three lines only.
   private var isPlain = false
 
   init(_ address: WitnessAddress) { self.address = address }
@@ -109,7 +110,7 @@ struct WitnessExchange: Sendable {
     request.headers.add(name: "user-agent", value: "syncpay/\(Release.version)")
     request.body = .bytes(ByteBuffer(string: file.description))
     do {
-      // The library's own time limit ends with the head of the answer.
+      // The library's own time limit ends with the head of the response.
       return try await withThrowingTaskGroup { [request] group in
         group.addTask {
           let response = try await http.execute(request, deadline: .distantFuture)

@@ -17,7 +17,7 @@ final class WitnessService: Sendable {
   private static let step = Duration.milliseconds(50)
   /// A checkpoint is submitted again after this time, so that a quiet log notices a failure too.
   private static let repeatAfter = Duration.seconds(60)
-  /// Longest time for which a round waits.
+  /// The longest time for which a round waits.
   private static let roundLimit = Duration.seconds(3)
   /// The longest pause after a submission or a round, as a multiple of the time that it took.
   private static let pauseFactorMax = 5.0
@@ -25,11 +25,11 @@ final class WitnessService: Sendable {
   /// A checkpoint on its way to the witnesses.
   private final class Round: Sendable {
     struct Progress {
-      /// The places of the witnesses that are done with it.
+      /// The positions of the witnesses that have finished this round.
       var done: Set<Int> = []
-      /// What they have cosigned, the latest first.
+      /// The notes that the witnesses have cosigned in this round, with the latest first.
       var cosigned: [(note: SignedNote, witness: NoteKey)] = []
-      /// When the next round may begin; nil while this one waits.
+      /// When the next round may begin, or nil while this one waits.
       var end: ContinuousClock.Instant?
     }
 
@@ -94,8 +94,9 @@ final class WitnessService: Sendable {
     evidence.witnesses.standings.enumerated().contains { $1.isExpected && !round.isDone(by: $0) }
   }
 
-  /// What a witness gets next; nil if nothing. `cosigned`: the end of the checkpoint of its last
-  /// submission, nil if that failed. `isRested`: its longest pause has passed since then.
+  /// Returns the next checkpoint for a witness, or nil if there is none. `cosigned` is the end of
+  /// the last checkpoint that it cosigned, or nil after a failure. `isRested` says whether its
+  /// longest pause has passed since then.
   private func next(for place: Int, cosigned: EventSequence?, isRested: Bool) -> Round? {
     guard let current = round.withLock({ $0 }) else { return nil }
     guard current.isDone(by: place) else { return current }

@@ -1,28 +1,28 @@
 package import PlainText
 
-/// Something to mend.
+/// A problem or a warning that the operator should act on.
 package struct Finding: Sendable {
-  /// What was checked.
+  /// The area that a finding belongs to.
   package enum Check: CaseIterable, Sendable {
     case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules, index
     case ids
   }
 
-  /// The check that found it.
+  /// The check that produced the finding.
   package let check: Check
   /// Whether payments or data are at risk now. Otherwise it is a warning.
   package let isProblem: Bool
-  /// Nil for the whole cluster.
+  /// The affected node, or nil if the finding concerns the whole cluster.
   package let node: String?
-  /// What is wrong.
+  /// A description of what is wrong.
   package let text: String
-  /// What to do.
+  /// The advice for the operator.
   package let cure: String
 
-  /// `problem` or `warning`.
+  /// The severity, which is `problem` or `warning`.
   package var level: String { isProblem ? "problem" : "warning" }
 
-  /// As in `GET /v1/findings`.
+  /// The finding as `GET /v1/findings` returns it.
   package var json: JSONMembers {
     ["check": "\(check)", "level": level, "node": node, "finding": text, "cure": cure]
   }
@@ -31,18 +31,18 @@ package struct Finding: Sendable {
 /// The findings about a cluster, from what its nodes say.
 package struct Diagnosis {
   private static let day = 86_400.0
-  /// Less is a problem, whatever the reserve is.
+  /// Less free space than this is a problem, regardless of the configured reserve.
   private static let freeByteCountMin = Double(256 << 20)
 
-  /// An index reads so many events in a few seconds.
+  /// The tolerated lag of an index, which it can catch up in a few seconds.
   private static let indexLagCountMax = 200_000.0
 
-  /// By node, and then those of the cluster.
+  /// The findings of each node, followed by those of the cluster.
   package private(set) var findings: [Finding] = []
   /// The node whose findings are added.
   private var name: String?
 
-  /// Examines the nodes. Members that answer may be left out.
+  /// Examines the nodes. Members that response may be omitted.
   package init(_ nodes: [ExaminedNode], voterCount: Int) {
     for node in nodes {
       name = node.name
