@@ -1,17 +1,18 @@
 /// Why a call of a ``LedgerClient`` has no result. The case says what became of an operation.
 public enum ClientError: Error, Sendable, CustomStringConvertible {
-  /// The ledger has logged and rejected it. Its id stays rejected.
+  /// The ledger has logged and rejected the operation. Its id stays rejected.
   case rejected(LedgerEvent)
   /// A node has refused the request, and logged nothing: it is wrong, or not allowed.
   case refused(status: Int, code: String, message: String)
-  /// The time is up, and it may or may not have been applied. Send it again with the same id.
+  /// The time is up, and the operation may or may not have been applied. Send it again with the
+  /// same id.
   case inDoubt(transactionID: String, cause: String)
   /// The time is up, and this call has changed nothing.
   case unavailable(cause: String)
   /// The client's options are wrong.
   case invalidOptions(String)
 
-  /// A sentence for people.
+  /// The error message.
   public var description: String {
     switch self {
     case .rejected(let event): "\(event.error ?? "rejected") (\(event.code))"
@@ -22,7 +23,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     }
   }
 
-  /// The refusal of a whole request.
+  /// Creates the refusal of a whole request.
   init(_ answer: Answer) {
     self =
       answer.status == 413 && !answer.isOfNode
@@ -30,7 +31,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
       : ClientError(answer.body, status: answer.status)
   }
 
-  /// The refusal in a response, or in an element of a batch response.
+  /// Creates the refusal in a response, or in an element of a batch response.
   init(_ body: JSONDocument?, status: Int) {
     self = .refused(
       status: status, code: body?["code"]?.text ?? "",

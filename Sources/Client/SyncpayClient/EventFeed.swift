@@ -1,21 +1,22 @@
 import Bytes
 package import LedgerRecords
 
-/// The events of the log in order, each once, whichever nodes fail meanwhile. To go on after an
+/// The events of the log in order, each once, whichever nodes fail meanwhile. To continue after an
 /// error or a restart, keep the ``LedgerEvent/position`` of the last event.
 public struct EventFeed: AsyncSequence, Sendable {
-  /// Seconds for which a node waits for an event. A node that hangs is left a little later.
+  /// How many seconds a node waits for a new event. The client gives up on an unresponsive node
+  /// shortly after that.
   private static let waitSeconds = 5
 
   let client: LedgerClient
-  /// Nil if the text that was given is no position.
+  /// The position to start after, or nil if the caller's text was not a valid position.
   let after: EventPosition?
   let follows: Bool
   /// Further parameters of the requests.
   package var query: [(String, String?)]
 
-  /// The events after a position. `waits`: whether the node waits if there are none. Throws if the
-  /// reader has lost some of these `rights`.
+  /// Returns the events after a position. `waits` says whether the node waits if there are none.
+  /// Throws if the reader has lost some of these `rights`.
   package func page(after: EventPosition, waits: Bool, rights: FeedRights? = nil)
     async throws(ClientError) -> EventPage
   {
@@ -50,7 +51,7 @@ public struct EventFeed: AsyncSequence, Sendable {
     try take(page)
   }
 
-  /// The position after the last event of the log.
+  /// Returns the position after the last event of the log.
   package func end() async throws(ClientError) -> EventPosition {
     try await client.read(
       .get("/v1/events", [("after", "end"), ("limit", "1")]), refusesOthers: true
@@ -69,7 +70,7 @@ public struct EventFeed: AsyncSequence, Sendable {
     fileprivate var isAtEnd = false
     fileprivate var rights: FeedRights?
 
-    /// The next event; nil at the end, and when the task is cancelled.
+    /// Returns the next event, or nil at the end, and when the task is cancelled.
     public mutating func next() async throws(ClientError) -> LedgerEvent? {
       while events.isEmpty, !isAtEnd {
         guard let after else { throw .invalidOptions("that is not the position of an event.") }
@@ -103,17 +104,18 @@ public struct EventFeed: AsyncSequence, Sendable {
 }
 
 extension LedgerClient {
-  /// The events after a sequence. `prefix`: only those of accounts that begin with it. `types`:
-  /// only these, unless it is empty. `follows`: whether it waits for new events, or ends with
-  /// those that exist when it begins.
+  /// Returns the events after a sequence. `prefix`: only those of accounts that begin with it.
+  /// `types`: only these, unless it is empty. `follows` says whether it waits for new events, or
+  /// ends with those that exist when it begins.
   public func events(
     after: UInt64 = 0, prefix: String? = nil, types: [String] = [], follows: Bool = true
   ) -> EventFeed {
     events(from: String(after), prefix: prefix, types: types, follows: follows)
   }
 
-  /// The same after an event's ``LedgerEvent/position``. Reading is refused if the cluster has
-  /// another history up to there: it is another one, or was restored from an earlier backup.
+  /// Returns the events after an event's ``LedgerEvent/position``. Reading is refused if the
+  /// cluster's history differs up to there, because it is another cluster or was restored from an
+  /// earlier backup.
   public func events(
     from position: String, prefix: String? = nil, types: [String] = [], follows: Bool = true
   ) -> EventFeed {

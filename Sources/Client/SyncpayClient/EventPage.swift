@@ -6,16 +6,17 @@ package import LedgerRecords
 package struct EventPage: Sendable {
   /// The events as JSON, each without a line end.
   package private(set) var events: [ArraySlice<UInt8>] = []
-  /// The position after each of them.
+  /// The position after each event.
   package private(set) var positions: [EventPosition] = []
-  /// The position after all that the page has passed.
+  /// The position after the page, including any events that its filters skipped.
   package let position: EventPosition
   /// What the reader may read; nil from a node before 1.3.0.
   package internal(set) var rights: FeedRights?
-  /// The last event whose `webhook-id` has no mark; nil for all.
+  /// The last event whose `webhook-id` is only its sequence, without a history hash; nil if that
+  /// holds for all events.
   package let markedIDsAfter: EventSequence?
 
-  /// Splits the body of an answer. Throws unless its events follow `after` in order.
+  /// Splits the body of a response. Throws unless its events follow `after` in order.
   init(_ body: [UInt8], after: EventPosition) throws {
     let bytes = body.span.bytes
     var (scanner, list) = (JSONScanner(bytes), Range<Int>?.none)
@@ -57,9 +58,9 @@ package struct EventPage: Sendable {
   private struct Malformed: Error {}
 }
 
-/// What a reader gets of the accounts that it has asked for, as their prefixes.
+/// The prefixes of the requested accounts that a feed client is allowed to read.
 package struct FeedRights: Equatable, Sendable {
-  /// The accounts whose events it gets, and those of them whose entries it gets.
+  /// The accounts whose events the reader gets, and those of them whose entries it gets.
   package let events, entries: [String]
 
   /// Reads the field `rights` of a page.
@@ -69,14 +70,14 @@ package struct FeedRights: Equatable, Sendable {
     (self.events, self.entries) = (events, entries)
   }
 
-  /// Whether they include other rights.
+  /// Returns whether these permissions include the other ones.
   func covers(_ other: FeedRights) -> Bool {
     [(events, other.events), (entries, other.entries)].allSatisfy { own, theirs in
       theirs.allSatisfy { prefix in own.contains { prefix.utf8.starts(with: $0.utf8) } }
     }
   }
 
-  /// The same form.
+  /// The permissions in the format of a page's field `rights`.
   package var json: JSONDocument {
     ["events": .array(events.map { .string($0) }), "entries": .array(entries.map { .string($0) })]
   }

@@ -4,18 +4,18 @@ import PlainText
 ///
 /// Amounts are equal if their values are: 5 and 5.00 are.
 public struct ExactAmount: Sendable, Comparable, Hashable, AdditiveArithmetic {
-  /// The amount without its decimal point. In an answer: the minor units.
+  /// The amount without its decimal point. In a response: the minor units.
   public let units: Int128
-  /// The number of decimals, 0 to 18. In an answer: those of the currency.
+  /// The number of decimals, 0 to 18. In a response: those of the currency.
   public let decimals: Int
 
-  /// An amount from its parts. Precondition: `decimals` is 0 to 18.
+  /// Creates an amount from its parts. Precondition: `decimals` is 0 to 18.
   public init(units: Int128, decimals: Int) {
     precondition((0...18).contains(decimals), "a currency has 0 to 18 decimals")
     (self.units, self.decimals) = (units, decimals)
   }
 
-  /// Zero.
+  /// An amount of zero.
   public static var zero: ExactAmount { 0 }
 
   private static func power(_ exponent: Int) -> Int128 {
@@ -28,7 +28,8 @@ public struct ExactAmount: Sendable, Comparable, Hashable, AdditiveArithmetic {
     return (whole, rest * Self.power(18 - decimals))
   }
 
-  /// The amount in units of a decimal; nil if that is not exact, or needs more than 128 bits.
+  /// Returns the amount in units of a decimal, or nil if that is not exact, or needs more than 128
+  /// bits.
   public func units(withDecimals count: Int) -> Int128? {
     guard (0...18).contains(count) else { return nil }
     guard count >= decimals else {
@@ -46,15 +47,15 @@ public struct ExactAmount: Sendable, Comparable, Hashable, AdditiveArithmetic {
   /// Hashes the value.
   public func hash(into hasher: inout Hasher) { hasher.combine([parts.whole, parts.rest]) }
 
-  /// The sum, with the decimals of the one that has more. Precondition: it has at most 128 bits, as
-  /// all sums of one currency in a ledger do.
+  /// Returns the sum, with the decimals of the one that has more. Precondition: it has at most 128
+  /// bits, as all sums of one currency in a ledger do.
   public static func + (left: Self, right: Self) -> Self {
     let decimals = max(left.decimals, right.decimals)
     let sum = [left, right].reduce(0) { $0 + $1.units * power(decimals - $1.decimals) }
     return ExactAmount(units: sum, decimals: decimals)
   }
 
-  /// The difference, with the decimals of the one that has more.
+  /// Returns the difference, with the decimals of the one that has more.
   public static func - (left: Self, right: Self) -> Self {
     left + ExactAmount(units: -right.units, decimals: right.decimals)
   }
@@ -63,7 +64,8 @@ public struct ExactAmount: Sendable, Comparable, Hashable, AdditiveArithmetic {
 extension ExactAmount: LosslessStringConvertible, ExpressibleByStringLiteral,
   ExpressibleByIntegerLiteral
 {
-  /// Reads `-12.50`: at most 38 digits, and of these 18 after the point. Nil for any other text.
+  /// Reads `-12.50`: at most 38 digits, and of these 18 after the point. Returns nil for any other
+  /// text.
   public init?(_ text: String) {
     let isNegative = text.utf8.first == UInt8(ascii: "-")
     let parts = text.utf8.dropFirst(isNegative ? 1 : 0)
@@ -84,7 +86,7 @@ extension ExactAmount: LosslessStringConvertible, ExpressibleByStringLiteral,
     self = amount
   }
 
-  /// A whole amount.
+  /// Creates a whole amount.
   public init(integerLiteral value: Int64) { self.init(units: Int128(value), decimals: 0) }
 
   /// The amount with all its decimals.

@@ -1,11 +1,12 @@
 /// Reads by date. Days are text such as `2026-11-30`.
 extension LedgerClient {
-  /// The last day that is closed; nil if none is.
+  /// Returns the last day that is closed, or nil if none is.
   public func closedThrough() async throws(ClientError) -> String? {
     try await get("/v1/periods", []) { $0["closed_through"].map { [$0.text] } }[0]
   }
 
-  /// The balance of an account from the operations that are dated up to and including a day.
+  /// Returns the balance of an account from the operations that are dated up to and including a
+  /// day.
   public func balance(
     of name: String, on day: String, currency: String? = nil
   ) async throws(ClientError) -> ExactAmount {
@@ -15,7 +16,7 @@ extension LedgerClient {
     }
   }
 
-  /// The statement of an account by dates, from the day `start` to before the day `end`.
+  /// Returns the statement of an account by dates, from the day `start` to before the day `end`.
   public func statement(
     of name: String, datedFrom start: String, to end: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerStatement {
@@ -23,8 +24,8 @@ extension LedgerClient {
     return try await get(Self.path(of: name) + "/statement", query, LedgerStatement.init)
   }
 
-  /// The trial balance of a period, whose first and last day both count. With `depth`, accounts are
-  /// added up by so many parts of their names.
+  /// Returns the trial balance of a period, whose first and last day both count. With `depth`,
+  /// accounts are added up by this many parts of their names.
   public func trialBalance(
     from first: String? = nil, through last: String? = nil, prefix: String? = nil,
     depth: Int? = nil, currency: String? = nil
@@ -48,14 +49,14 @@ extension LedgerClient {
 public struct LedgerTrialBalance: Hashable, Sendable {
   /// An account, the accounts below a name, or a total.
   public struct Row: Hashable, Sendable {
-    /// Empty for a total.
+    /// The account's name or prefix, which is empty for a total.
     public let name: String
     /// The currency.
     public let currency: String
     /// The balance before the period, the sums in it, and the balance after it.
     public let opening, received, sent, closing: ExactAmount
-    /// The debit and the credit balances of its accounts, each added up. Nil from a node before
-    /// 1.4.0.
+    /// The debit and the credit balances of the row's accounts, each added up. Nil from a node
+    /// before 1.4.0.
     public let closingDebit, closingCredit: ExactAmount?
 
     init?(_ json: JSONDocument) {
@@ -69,13 +70,13 @@ public struct LedgerTrialBalance: Hashable, Sendable {
     }
   }
 
-  /// By name, then by currency.
+  /// The rows, sorted by name and then by currency.
   public fileprivate(set) var rows: [Row]
-  /// One for each currency.
+  /// One total for each currency.
   public let totals: [Row]
   /// Whether the period is closed, so that its figures never change.
   public let isFinal: Bool
-  /// The last event that it includes.
+  /// The last event that the report includes.
   public let sequence: Int
   /// The ledger's id, and the zone of its days. Nil from a node before 1.4.0.
   public let ledger, zone: String?

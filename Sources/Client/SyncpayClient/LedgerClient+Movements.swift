@@ -1,5 +1,5 @@
 extension LedgerClient {
-  /// The entries of an account that moved money in a period, by date. Both days count.
+  /// Returns the entries of an account that moved money in a period, by date. Both days count.
   public func movements(
     of name: String, from first: String? = nil, through last: String? = nil,
     currency: String? = nil
@@ -25,15 +25,15 @@ extension LedgerClient {
 public struct LedgerMovements: Hashable, Sendable {
   /// An entry that moved money.
   public struct Movement: Hashable, Sendable {
-    /// Its number among the account's entries.
+    /// The entry's number among the account's entries.
     public let number: Int
-    /// Its operation, its day in the books, and the account on the other side.
+    /// The entry's operation, its day in the books, and the account on the other side.
     public let transactionID, date, otherAccount: String
     /// The signed change of the balance.
     public let amount: ExactAmount
-    /// Its own reference, or that of the hold or payment that it refers to.
+    /// The entry's own reference, or that of the hold or payment that it refers to.
     public let reference: String?
-    /// The ids that a pain.001 file gave it.
+    /// The ids that a pain.001 file gave the entry.
     public let endToEndID, paymentInformationID: String?
     let source: FieldSource
 
@@ -53,7 +53,7 @@ public struct LedgerMovements: Hashable, Sendable {
   public let account, currency: String
   /// The balances before and after the period.
   public let opening, closing: ExactAmount
-  /// In the order of the log.
+  /// The entries, in the order of the log.
   public fileprivate(set) var movements: [Movement]
   fileprivate let cursor: String?
 

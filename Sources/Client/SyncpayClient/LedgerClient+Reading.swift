@@ -8,7 +8,7 @@ extension LedgerClient {
 
   // MARK: One account
 
-  /// An account as it is now; nil if it does not exist.
+  /// Returns an account as it is now, or nil if it does not exist.
   public func account(
     _ name: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerAccount? {
@@ -16,7 +16,7 @@ extension LedgerClient {
       Self.path(of: name), [("currency", currency)], unless: "unknown_account", LedgerAccount.init)
   }
 
-  /// The sums of an account after an event.
+  /// Returns the sums of an account after an event.
   public func sums(
     of name: String, after sequence: UInt64, currency: String? = nil
   ) async throws(ClientError) -> AccountFigures {
@@ -25,7 +25,7 @@ extension LedgerClient {
       AccountFigures.init)
   }
 
-  /// The balance of an account at a time, as far as the error bounds of the stamps say.
+  /// Returns the balance of an account at a time, as far as the error bounds of the timestamps say.
   public func balance(
     of name: String, at time: String, currency: String? = nil
   ) async throws(ClientError) -> ClosedRange<ExactAmount> {
@@ -37,7 +37,7 @@ extension LedgerClient {
     }
   }
 
-  /// The entries of an account.
+  /// Returns the entries of an account.
   public func entries(
     of name: String, currency: String? = nil, from start: String? = nil, to end: String? = nil,
     reference: String? = nil, isNewestFirst: Bool = false
@@ -49,7 +49,7 @@ extension LedgerClient {
     return LedgerList(self, Self.path(of: name) + "/entries", query, LedgerEntry.init)
   }
 
-  /// The statement of an account for the period from `start` to before `end`.
+  /// Returns the statement of an account for the period from `start` to before `end`.
   public func statement(
     of name: String, from start: String, to end: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerStatement {
@@ -60,14 +60,14 @@ extension LedgerClient {
 
   // MARK: Many accounts
 
-  /// The accounts in the order of their names.
+  /// Returns the accounts in the order of their names.
   public func accounts(prefix: String? = nil, currency: String? = nil) -> LedgerList<LedgerAccount>
   {
     LedgerList(
       self, "/v1/accounts", [("prefix", prefix), ("currency", currency)], LedgerAccount.init)
   }
 
-  /// The accounts whose present metadata has all these pairs, in the order of their names.
+  /// Returns the accounts whose present metadata has all these pairs, in the order of their names.
   public func accounts(
     metadata: [String: String], prefix: String? = nil, currency: String? = nil
   ) -> LedgerList<LedgerAccount> {
@@ -75,24 +75,24 @@ extension LedgerClient {
     return LedgerList(self, "/v1/accounts", query + Self.query(metadata), LedgerAccount.init)
   }
 
-  /// The sums of the accounts with a prefix, for each currency.
+  /// Returns the sums of the accounts with a prefix, for each currency.
   public func totals(prefix: String? = nil) async throws(ClientError) -> [LedgerTotal] {
     try await get("/v1/totals", [("prefix", prefix)]) { $0["totals"]?.all(LedgerTotal.init) }
   }
 
-  /// The names that continue a prefix up to the next `/`, with their totals.
+  /// Returns the names that continue a prefix up to the next `/`, with their totals.
   public func branches(prefix: String? = nil) -> LedgerList<LedgerBranch> {
     LedgerList(self, "/v1/branches", [("prefix", prefix)], LedgerBranch.init)
   }
 
-  /// The currencies of ISO 4217, and the defined ones.
+  /// Returns the currencies of ISO 4217, and the defined ones.
   public func currencies() async throws(ClientError) -> [LedgerCurrency] {
     try await get("/v1/currencies", []) { $0["currencies"]?.all(LedgerCurrency.init) }
   }
 
   // MARK: Operations
 
-  /// A hold as it is now, also after its end; nil if there is none.
+  /// Returns a hold as it is now, also after its end, or nil if there is none.
   public func hold(_ id: String, member: Int? = nil) async throws(ClientError) -> LedgerHold? {
     try await find(
       "/v1/holds/" + id.pathEncoded, [("member", member?.description)], unless: "hold_unknown"
@@ -106,16 +106,17 @@ extension LedgerClient {
     LedgerList(self, "/v1/holds", [("account", account), ("currency", currency)], LedgerHold.init)
   }
 
-  /// The outcome of the operation with an id, also if it was rejected; nil if there is none.
+  /// Returns the outcome of the operation with an id, also if it was rejected, or nil if there is
+  /// none.
   public func operation(_ id: String) async throws(ClientError) -> LedgerEvent? {
     try await find("/v1/operations/" + id.pathEncoded, [], unless: "transaction_unknown") {
       LedgerEvent($0).flatMap { $0.transactionID == id ? $0 : nil }
     }
   }
 
-  /// The logged operations that pass all given filters, also rejected ones. Texts match exactly. A
-  /// group matches by its members too, and an applied capture, void or refund by the texts of its
-  /// hold or payment. `original`: the id of the hold or the payment that they name.
+  /// Returns the logged operations that pass all given filters, also rejected ones. Texts match
+  /// exactly. A group matches by its members too, and an applied capture, void or refund by the
+  /// texts of its hold or payment. `original` is the id of the hold or the payment that they name.
   public func operations(
     reference: String? = nil, metadata: [String: String] = [:], original: String? = nil,
     account: String? = nil, currency: String? = nil, types: [String] = [], isApplied: Bool? = nil,
@@ -127,8 +128,8 @@ extension LedgerClient {
       isNewestFirst: isNewestFirst)
   }
 
-  /// The same with further filters. `including` is like `types`, and a group also matches by the
-  /// types of its members. The value dates are those that clients gave, and both are inclusive.
+  /// Returns the recorded operations that pass further filters. `including` is like `types`, but a
+  /// group also matches by the types of its legs. Both value dates are inclusive.
   @_disfavoredOverload
   public func operations(
     reference: String? = nil, metadata: [String: String] = [:], original: String? = nil,
@@ -150,13 +151,13 @@ extension LedgerClient {
     return LedgerList(self, "/v1/operations", query + Self.query(metadata), LedgerEvent.init)
   }
 
-  /// The public keys whose signatures count. Save them at a time when you trust the nodes.
+  /// Returns the public keys whose signatures count. Save them at a time when you trust the nodes.
   public func trustPolicy() async throws(ClientError) -> String {
     try await read(.get("/v1/trust-policy")) { $0.text.contains("\nquorum ") ? $0.text : nil }
   }
 
-  /// The proof of an operation's outcome, as text to keep, after it has been verified under a
-  /// ``trustPolicy()``. Throws for a rejected operation, unless `anyOutcome` is set.
+  /// Returns the proof of an operation's outcome, as text to keep, after it has been verified under
+  /// a ``trustPolicy()``. Throws for a rejected operation, unless `anyOutcome` is set.
   public func receipt(
     _ id: String, policy: String, anyOutcome: Bool = false
   ) async throws(ClientError) -> (text: String, verified: VerifiedReceipt) {
@@ -175,7 +176,7 @@ extension LedgerClient {
       status: 200, code: "receipt_invalid", message: "The receipt proves nothing: \(why)")
   }
 
-  /// The cluster's name.
+  /// Returns the cluster's name.
   package func clusterName() async throws(ClientError) -> String {
     try await get("/v1/members", []) { $0["cluster"]?.text }
   }
@@ -195,7 +196,8 @@ extension LedgerClient {
     return try await get(path, &query, parse)
   }
 
-  /// If `query` has no currency and the account has only one, it gets that.
+  /// Reads a resource of an account. If `query` has no currency and the account has only one, that
+  /// one is added to it.
   func get<Value>(
     _ path: String, _ query: inout Query, _ parse: (JSONDocument) -> Value?
   ) async throws(ClientError) -> Value {
@@ -230,6 +232,7 @@ extension LedgerClient {
 }
 
 extension String {
-  /// As one part of a path. Dots are escaped too: a proxy would resolve `..`.
+  /// The text, percent-encoded as one path segment. Dots are escaped too, because a proxy would
+  /// resolve `..`.
   fileprivate var pathEncoded: String { queryEncoded.replacing(".", with: "%2E") }
 }

@@ -5,7 +5,7 @@ extension LedgerClient {
   /// An operation's id, its type, and its JSON.
   private typealias Line = (id: String, type: String, json: String)
 
-  /// Most operations and bytes in one request. nginx takes 1 MiB by default.
+  /// The maximum number of operations and bytes in one request. nginx takes 1 MiB by default.
   private static let listLimits = (count: 1000, byteCount: 1_000_000)
 
   /// Applies an operation once, and returns its outcome with its entries.
@@ -21,8 +21,8 @@ extension LedgerClient {
     await send(operations, entries: true)
   }
 
-  /// The same. Without `entries` it is faster, and an event has only its id, type, code, sequence
-  /// and `isDuplicate`.
+  /// Applies independent operations. Without `entries` it is faster, and each event has only its
+  /// id, type, code, sequence and `isDuplicate`.
   public func send(
     _ operations: [LedgerOperation], entries: Bool
   ) async -> [Result<LedgerEvent, ClientError>] {
@@ -38,18 +38,20 @@ extension LedgerClient {
       let (outcomes, failure) = await send(
         list, entries: entries, after: list.map { _ in OutcomeClassifier() })
       results += outcomes
-      // Later ones would fail in the same way, each after its own time.
+      // The remaining batches would fail in the same way, each after its own timeout.
       if let failure { results += operations[results.count...].map { _ in .failure(failure) } }
     }
     return results
   }
 
-  /// What ``send(_:)->LedgerEvent`` would do now. Nothing is logged, and a rejection is no error.
+  /// Returns what ``send(_:)->LedgerEvent`` would do now. Nothing is logged, and a rejection is no
+  /// error.
   public func dryRun(_ operation: LedgerOperation) async throws(ClientError) -> LedgerTrial {
     try await dryRun([operation])[0].get()
   }
 
-  /// The same for operations that are applied in order. They must fit into one request.
+  /// Returns what several operations would do if they were applied in order. They must fit into one
+  /// request.
   public func dryRun(
     _ operations: [LedgerOperation]
   ) async throws(ClientError) -> [Result<LedgerTrial, ClientError>] {
@@ -71,8 +73,8 @@ extension LedgerClient {
     return trials
   }
 
-  /// The outcomes, and the failure that later operations would meet too. `earlier` has the tries so
-  /// far of each operation.
+  /// Sends one batch request. Returns the outcomes, and any failure that later batches would meet
+  /// too. `earlier` has each operation's previous attempts.
   private func send(
     _ list: [Line], entries: Bool, after earlier: [OutcomeClassifier]
   ) async -> (outcomes: [Outcome], failure: ClientError?) {
@@ -103,7 +105,8 @@ extension LedgerClient {
       return (results.compactMap(\.self), nil)
     } catch {
       var failure: ClientError? = error
-      // One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
+      // Split the batch, because one operation may make its JSON invalid, and a node or proxy may
+      // accept a smaller one.
       if case .refused(let status, _, _) = error, [400, 413].contains(status) { failure = nil }
       let half = open.count / 2
       for part in [open[..<half], open[half...]] where half > 0 && failure == nil {
@@ -123,7 +126,7 @@ extension LedgerClient {
     }
   }
 
-  /// What a node's answer about an operation means; nil if it must be sent again.
+  /// Returns what a node's response about an operation means, or nil if it must be sent again.
   private static func outcome(_ item: Outcome, of id: String, _ tries: inout OutcomeClassifier)
     -> Outcome?
   {
@@ -141,7 +144,8 @@ extension LedgerClient {
     return NodeRequest(method: "POST", path: "/v1/operations" + query, body: Array(body.utf8))
   }
 
-  /// The answers about operations; nil unless all can be read, and are about exactly these.
+  /// Returns the responses about operations, or nil unless all can be read, and are about exactly
+  /// these.
   private static func items<Value>(
     _ outcome: Result<Answer, NoAnswer>, about list: [Line], _ read: (JSONDocument, Line) -> Value?
   ) -> [Result<Value, ClientError>]? {

@@ -13,12 +13,12 @@ public final class LedgerClient: Sendable {
     public var key: String?
     /// Returns the key or the token for each call, instead of ``key``: tokens expire.
     public var makeKey: (@Sendable () async -> String)?
-    /// File with the authorities of the nodes' certificates (PEM); nil for the system's.
+    /// File with the authorities of the nodes' certificates (PEM), or nil for the system's.
     public var authoritiesFile: String?
     /// Files with this client's certificate and with its private key (PEM).
     public var certificateFile, privateKeyFile: String?
 
-    /// The defaults for these nodes.
+    /// Creates the defaults for these nodes.
     public init(nodes: [String], key: String? = nil) { (self.nodes, self.key) = (nodes, key) }
   }
 
@@ -32,7 +32,7 @@ public final class LedgerClient: Sendable {
   /// The cluster as it was last seen, with every node that has confirmed that it belongs to it.
   private let known = Mutex<ClusterView?>(nil)
 
-  /// A client that has not connected yet. Call ``close()`` when it is no longer needed.
+  /// Creates a client that has not connected yet. Call ``close()`` when it is no longer needed.
   public convenience init(_ options: Options) throws(ClientError) {
     let seeds = options.nodes.compactMap { NodeAddress(typed: $0) }
     guard seeds.count == options.nodes.count, !seeds.isEmpty, options.timeout > .zero else {
@@ -48,7 +48,7 @@ public final class LedgerClient: Sendable {
       timeout: options.timeout, makeKey: options.makeKey)
   }
 
-  /// A client over given connections.
+  /// Creates a client over given connections.
   package init(
     _ http: NodeClient, seeds: [NodeAddress], timeout: Duration,
     makeKey: (@Sendable () async -> String)? = nil
@@ -81,15 +81,15 @@ public final class LedgerClient: Sendable {
   /// Closes all connections.
   public func close() async { await http.withLock { $0 }.close() }
 
-  /// Goes on with other connections, and closes the present ones.
+  /// Continues with other connections, and closes the current ones.
   package func use(_ other: NodeClient) async {
     await http.withLock { exchange(&$0, with: other) }.close()
   }
 
   // MARK: Retrying
 
-  /// Reads from any node. `wait`: how long a node may wait before it answers. `absent` gets the
-  /// answers with the status 404. `refusesOthers`: see ``retry(wait:refusesOthers:_:judge:)``.
+  /// Reads from any node. `wait` says how long a node may wait before it answers. `absent` gets the
+  /// responses with the status 404. `refusesOthers`: see ``retry(wait:refusesOthers:_:judge:)``.
   package func read<Value>(
     _ request: NodeRequest, wait: Duration = .zero, refusesOthers: Bool = false,
     absent: (JSONDocument) -> Value? = { _ in nil }, _ parse: (Answer) -> Value?
@@ -108,7 +108,8 @@ public final class LedgerClient: Sendable {
     return value
   }
 
-  /// Why the try of a read must be repeated. Throws if a node has refused the request for good.
+  /// Returns why the try of a read must be repeated. Throws if a node has refused the request
+  /// permanently.
   static func cause(_ outcome: Result<Answer, NoAnswer>) throws(ClientError) -> String {
     guard case .success(let answer) = outcome, !answer.isSuccess, !answer.isWorthRetrying,
       answer.isOfNode || answer.status == 413
@@ -118,8 +119,8 @@ public final class LedgerClient: Sendable {
       "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
   }
 
-  /// Sends requests to the nodes in turn, until `judge` names no cause for a further try.
-  /// `refusesOthers`: it throws a refusal if another ledger is at all addresses, and does not wait.
+  /// Sends a request to the nodes in turn, until `judge` returns no reason to retry. With
+  /// `refusesOthers`, it throws at once if all addresses belong to another ledger.
   func retry(
     wait: Duration = .zero, refusesOthers: Bool = false, _ request: () -> NodeRequest,
     judge: (Result<Answer, NoAnswer>) throws(ClientError) -> String?
@@ -144,11 +145,11 @@ public final class LedgerClient: Sendable {
         isFirst = false
       }
       guard let attempt = await rounds.next() else { break }
-      // An address that has not shown its cluster gets nothing.
+      // Nothing is sent to an address until it has confirmed its cluster.
       guard !found.nodes.isEmpty else { continue }
       let outcome = await rounds.reply(to: request(), attempt, with: http)
       guard let cause = try judge(outcome) else { return }
-      // A try that the deadline cut short would hide the cause.
+      // An attempt that the deadline cut short would hide the cause.
       if rounds.timeLeft > .zero || causes[attempt.node.name] == nil {
         causes[attempt.node.name] = cause
       }
@@ -164,7 +165,7 @@ public final class LedgerClient: Sendable {
     var isOtherLedger = false
   }
 
-  /// Nil if there is no time to look again.
+  /// Discovers the cluster's nodes again, or returns nil if there is no time left for that.
   private func nodes(
     _ http: NodeClient, isStale: Bool, within limit: Duration, _ causes: inout [String: String]
   ) async throws(ClientError) -> Found? {

@@ -4,9 +4,9 @@ public struct AccountFigures: Hashable, Sendable {
   public let balance: ExactAmount
   /// The balance without `heldOut`.
   public let available: ExactAmount
-  /// The sums of its credits and of its debits.
+  /// The sums of the account's credits and of its debits.
   public let received, sent: ExactAmount
-  /// What open holds have reserved for it, and of its money.
+  /// What open holds have reserved for the account, and of its money.
   public let heldIn, heldOut: ExactAmount
 
   init?(_ json: JSONDocument) {
@@ -20,17 +20,17 @@ public struct AccountFigures: Hashable, Sendable {
 
 /// An account.
 public struct LedgerAccount: Hashable, Sendable {
-  /// Its name and its currency.
+  /// The account's name and its currency.
   public let name, currency: String
-  /// Its sums.
+  /// The account's sums.
   public let sums: AccountFigures
   /// `open`, `receive_only`, `frozen` or `closed`.
   public let state: String
-  /// 1 after opening; each change adds 1.
+  /// The account's version, which starts at 1 and grows by 1 with each change.
   public let version: Int
-  /// Its metadata.
+  /// The account's metadata.
   public let metadata: [String: String]
-  /// The number of its entries.
+  /// The number of the account's entries.
   public let entryCount: Int
   let source: FieldSource
 
@@ -57,15 +57,15 @@ public struct LedgerEntry: Hashable, Sendable {
   public let otherAccount: String
   /// The signed change of the balance.
   public let amount: ExactAmount
-  /// The account's sums after it.
+  /// The account's sums after the entry.
   public let sums: AccountFigures
-  /// The id of its operation.
+  /// The id of the entry's operation.
   public let transactionID: String
   /// The operation's reference.
   public let reference: String?
-  /// In a list of entries: the reference of the hold or the payment that its step names.
+  /// In a list of entries: the reference of the hold or the payment that the entry's step names.
   public let originalReference: String?
-  /// Its corrected time (RFC 3339); nil in a dry run.
+  /// The entry's corrected time (RFC 3339), or nil in a dry run.
   public let time: String?
   /// The operation's value date, if it has one.
   public let valueDate: String?
@@ -86,10 +86,10 @@ public struct LedgerEntry: Hashable, Sendable {
   }
 }
 
-/// An operation with its outcome, or an expiry: an answer, and an item of the feed.
+/// An operation with its outcome, or an expiry: a response, and an item of the feed.
 public struct LedgerEvent: Hashable, Sendable {
   private let document: JSONDocument
-  /// Its place in the log.
+  /// The event's position in the log.
   public let sequence: UInt64
   /// The transaction id; of an expiry, that of its hold.
   public let transactionID: String
@@ -97,10 +97,10 @@ public struct LedgerEvent: Hashable, Sendable {
   public let type: String
   /// `applied`, or why it was rejected. The list grows.
   public let code: String
-  /// The entries that it made, as far as the client may read them.
+  /// The entries that the operation made, as far as the client may read them.
   public let entries: [LedgerEntry]
-  /// In the feed: where to go on after it (``LedgerClient/events(from:prefix:types:follows:)``). It
-  /// takes no part in comparisons.
+  /// In the feed: where to continue after it (``LedgerClient/events(from:prefix:types:follows:)``).
+  /// It takes no part in comparisons.
   public internal(set) var position: String?
 
   init?(_ json: JSONDocument) {
@@ -115,7 +115,7 @@ public struct LedgerEvent: Hashable, Sendable {
     self.entries = entries
   }
 
-  /// From an answer without entries, about an operation of this type.
+  /// Creates an event of the given type from a response without entries.
   init?(brief json: JSONDocument, type: String) {
     guard let sequence = json["sequence"]?.text.flatMap({ UInt64($0) }),
       let id = json["transaction_id"]?.text, let code = json["code"]?.text
@@ -131,17 +131,17 @@ public struct LedgerEvent: Hashable, Sendable {
   /// Hashes all fields.
   public func hash(into hasher: inout Hasher) { hasher.combine(document) }
 
-  /// Whether the ledger applied it.
+  /// Whether the ledger applied the operation.
   public var isApplied: Bool { code == "applied" }
-  /// Whether this is the answer to a repetition.
+  /// Whether this is the response to a repetition.
   public var isDuplicate: Bool { document["duplicate"]?.bool == true }
-  /// Whether it is forced, or a group with a forced leg.
+  /// Whether the operation is forced, or a group with a forced leg.
   public var isForced: Bool {
     (document["operations"]?.elements ?? [document]).contains { $0["force"]?.bool == true }
   }
-  /// Why it was rejected, as a sentence.
+  /// Why the operation was rejected, as a sentence.
   public var error: String? { document["error"]?.text }
-  /// What it moved, reserved or released.
+  /// What the operation moved, reserved or released.
   public var amount: ExactAmount? { document["amount"]?.amount }
   /// Another field that is a string or a number, such as `sender`, `currency` or `reference`.
   public subscript(field: String) -> String? { document[field]?.text }
@@ -152,12 +152,13 @@ public struct LedgerEvent: Hashable, Sendable {
 extension JSONDocument {
   var amount: ExactAmount? { text.flatMap { ExactAmount($0) } }
 
-  /// A rejected operation has what was asked for, which may be `all`, or too precise.
+  /// Whether the amount can be parsed. A rejected operation keeps its requested amount, which may
+  /// be `all` or too precise.
   var hasReadableAmount: Bool {
     self["code"] != "applied" || self["amount"].map { $0.amount != nil } ?? true
   }
 
-  /// The elements of an array; nil if one of them cannot be read.
+  /// Returns the elements of an array, or nil if one of them cannot be read.
   package func all<Value>(_ read: (JSONDocument) -> Value?) -> [Value]? {
     let values = elements?.compactMap(read)
     return values?.count == elements?.count ? values : nil

@@ -28,10 +28,10 @@ public struct LedgerList<Element: Sendable>: AsyncSequence, Sendable {
     fileprivate var items: ArraySlice<Element> = []
     fileprivate var isAtEnd = false
 
-    /// The next item; nil at the end.
+    /// Returns the next item, or nil at the end.
     public mutating func next() async throws(ClientError) -> Element? {
       while items.isEmpty, !isAtEnd {
-        // The list has the name of the path's last part.
+        // The response's array is named after the last segment of the path.
         let (name, parse) = (String(list.path.split(separator: "/").last ?? ""), list.parse)
         let page = try await list.client.get(list.path, &list.query) { json in
           json[name]?.all(parse).flatMap { items in json["next_cursor"].map { (items, $0.text) } }

@@ -24,7 +24,7 @@ extension LedgerOperation {
     guard shares.allSatisfy({ $0.share >= 0 }), (1...Int128(Int.max)).contains(total) else {
       throw .invalidOptions("shares must be 0 or more, and add up to at least 1")
     }
-    // In two steps, because the product may need more than 128 bits.
+    // Divide in two steps, because the product may need more than 128 bits.
     let (each, rest) = units.quotientAndRemainder(dividingBy: total)
     var parts = shares.map { each * Int128($0.share) + rest * Int128($0.share) / total }
     let losses = shares.map { rest * Int128($0.share) % total }

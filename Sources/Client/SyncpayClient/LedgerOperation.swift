@@ -5,31 +5,31 @@ import LedgerRecords
 public struct LedgerOperation: Sendable {
   /// How far an account's available money may fall.
   public enum Floor: Sendable {
-    /// To this amount.
+    /// The available balance may fall to this amount.
     case amount(ExactAmount)
-    /// Without a limit.
+    /// The account has no floor.
     case unlimited
-    /// As the cluster's rule `accounts.overdraft` says.
+    /// The cluster's rule `accounts.overdraft` decides.
     case byRule
   }
 
   /// How far an account's balance may rise.
   public enum Ceiling: Sendable {
-    /// To this amount.
+    /// The balance may rise to this amount.
     case amount(ExactAmount)
-    /// Without a limit.
+    /// The account has no ceiling.
     case unlimited
   }
 
   /// Whose limit lowers the amount of a payment.
   public enum Balancing: String, Sendable {
-    /// The sender's, the receiver's, or both.
+    /// The amount is reduced to fit the sender's floor, the receiver's ceiling, or both.
     case sender, receiver, both
   }
 
   /// Whether an account takes part in payments.
   public enum AccountState: String, Sendable {
-    /// Only an open one does.
+    /// Only an open account can send and receive.
     case open, frozen, closed
   }
 
@@ -45,15 +45,15 @@ public struct LedgerOperation: Sendable {
     self.fields = .object([.init(name: "type", value: .string(type))] + given)
   }
 
-  /// The same operation with this id. An application that must survive its own crash derives the id
-  /// from what it has stored.
+  /// Returns the same operation with this id. An application that must survive its own crash
+  /// derives the id from what it has stored.
   public func with(id: String) -> LedgerOperation {
     var named = self
     named.id = id
     return named
   }
 
-  /// The same payment, capture, refund or group, booked on a day such as `2026-11-30`.
+  /// Returns the same payment, capture, refund or group, booked on a day such as `2026-11-30`.
   public func with(valueDate: String) -> LedgerOperation { setting("value_date", valueDate.json) }
 
   /// Returns the same opening or change of an account with a spending limit. Nil removes the limit.
@@ -116,7 +116,7 @@ public struct LedgerOperation: Sendable {
     capture(hold, member: member, amount: amount, isFinal: isFinal, reference: nil)
   }
 
-  /// The same with texts.
+  /// Captures a hold, with a reference and metadata.
   public static func capture(
     _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true,
     reference: String? = nil, metadata: [String: String]? = nil
@@ -148,7 +148,7 @@ public struct LedgerOperation: Sendable {
     void(hold, member: member, reference: nil)
   }
 
-  /// The same with texts.
+  /// Releases a hold, with a reference and metadata.
   public static func void(
     _ hold: String, member: Int? = nil, reference: String? = nil, metadata: [String: String]? = nil
   ) -> LedgerOperation {
@@ -167,7 +167,7 @@ public struct LedgerOperation: Sendable {
     refund(payment, member: member, amount: amount, reference: reference, metadata: nil)
   }
 
-  /// The same with metadata.
+  /// Refunds a payment, capture or group, with metadata.
   public static func refund(
     _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil,
     metadata: [String: String]?
@@ -180,7 +180,7 @@ public struct LedgerOperation: Sendable {
       ])
   }
 
-  /// A member of a group that rejects the group unless the account meets all that is not nil.
+  /// Returns a leg that rejects its group unless the account meets every given condition.
   public static func check(
     _ account: String, currency: String? = nil, entryCount: Int? = nil,
     balanceMin: ExactAmount? = nil, balanceMax: ExactAmount? = nil,
@@ -225,7 +225,7 @@ public struct LedgerOperation: Sendable {
       ])
   }
 
-  /// Changes what is not nil.
+  /// Changes the given properties of an account.
   public static func changeAccount(
     _ account: String, currency: String? = nil, floor: Floor? = nil, ceiling: Ceiling? = nil,
     state: AccountState? = nil, metadata: [String: String]? = nil, expectedVersion: Int? = nil
@@ -247,12 +247,13 @@ public struct LedgerOperation: Sendable {
       .setting("state", "receive_only")
   }
 
-  /// Closes all days up to and including one, for good.
+  /// Closes all days up to and including one, permanently.
   public static func closePeriod(through day: String) -> LedgerOperation {
     Self("close_period", ["through": day.json])
   }
 
-  /// The same, but only if the figures are still those of the trial balance with this sequence.
+  /// Closes a period, but only if its figures are still those of the trial balance with this
+  /// sequence.
   public static func closePeriod(through day: String, unchangedSince sequence: Int)
     -> LedgerOperation
   {

@@ -1,16 +1,16 @@
-/// Reserved money.
+/// A hold, which reserves money until it is captured, is voided or expires.
 public struct LedgerHold: Hashable, Sendable {
-  /// The operation that has made it.
+  /// The operation that has made the hold.
   public let transactionID: String
-  /// Its position, if that operation is a group.
+  /// The hold's position, if that operation is a group.
   public let member: Int?
-  /// `open`, or how it has ended.
+  /// `open`, or how the hold has ended.
   public let state: String
-  /// Its accounts and their currency.
+  /// The hold's accounts and their currency.
   public let sender, receiver, currency: String
-  /// What it has reserved at first, what was captured, and what it still reserves.
+  /// What the hold has reserved at first, what was captured, and what it still reserves.
   public let amount, captured, remaining: ExactAmount
-  /// When it expires (RFC 3339); nil for never.
+  /// When the hold expires (RFC 3339), or nil for never.
   public let expires: String?
   let source: FieldSource
 
@@ -31,9 +31,9 @@ public struct LedgerHold: Hashable, Sendable {
 public struct LedgerTotal: Hashable, Sendable {
   /// The currency.
   public let currency: String
-  /// How many accounts these are.
+  /// The number of accounts in the total.
   public let accountCount: Int
-  /// Their sums.
+  /// The sums of those accounts.
   public let sums: AccountFigures
 
   init?(_ json: JSONDocument) {
@@ -48,7 +48,7 @@ public struct LedgerTotal: Hashable, Sendable {
 public struct LedgerBranch: Hashable, Sendable {
   /// The whole name.
   public let name: String
-  /// Whether it is one account's.
+  /// Whether the name is that of a single account.
   public let isAccount: Bool
   /// The sums in each currency.
   public let totals: [LedgerTotal]
@@ -63,9 +63,9 @@ public struct LedgerBranch: Hashable, Sendable {
 
 /// A currency.
 public struct LedgerCurrency: Hashable, Sendable {
-  /// Its code, such as `EUR`.
+  /// The currency's code, such as `EUR`.
   public let code: String
-  /// The decimals of its amounts.
+  /// The decimals of the currency's amounts.
   public let decimals: Int
 
   init?(_ json: JSONDocument) {
@@ -80,17 +80,18 @@ public struct LedgerCurrency: Hashable, Sendable {
 public struct LedgerStatement: Hashable, Sendable {
   /// An entry in a statement.
   public struct Line: Hashable, Sendable {
-    /// Its number in the account.
+    /// The entry's number in the account.
     public let number: Int
-    /// The id of its operation (empty for an expiry), its type, and the account on the other side.
+    /// The id of the entry's operation (empty for an expiry), its type, and the account on the
+    /// other side.
     public let transactionID, type, otherAccount: String
     /// The signed change of the balance, and the balance after it.
     public let amount, balance: ExactAmount
     /// The operation's reference.
     public let reference: String?
-    /// Its corrected time (RFC 3339).
+    /// The entry's corrected time (RFC 3339).
     public let time: String
-    /// In a statement by dates: the day on which it is booked.
+    /// In a statement by dates: the day on which the entry is booked.
     public let date: String?
     let source: FieldSource
 
@@ -113,7 +114,7 @@ public struct LedgerStatement: Hashable, Sendable {
   public let account, currency: String
   /// The balances before and after the period.
   public let opening, closing: ExactAmount
-  /// Its entries.
+  /// The statement's entries.
   public let lines: [Line]
 
   init?(_ json: JSONDocument) {
@@ -132,15 +133,15 @@ public struct LedgerStatement: Hashable, Sendable {
 
 /// What a dry run says.
 public struct LedgerTrial: Hashable, Sendable {
-  /// `applied`, or why it would be rejected.
+  /// `applied`, or why the operation would be rejected.
   public let code: String
   /// Whether the log has this operation already.
   public let isDuplicate: Bool
-  /// What it would move, reserve or release.
+  /// What the operation would move, reserve or release.
   public let amount: ExactAmount?
-  /// The entries that it would make, as far as the client may read them.
+  /// The entries that the operation would make, as far as the client may read them.
   public let entries: [LedgerEntry]
-  /// The accounts whose limits the client may not try out.
+  /// The accounts whose limits were not checked, because the client may not read them.
   public let unchecked: [String]
 
   init?(_ json: JSONDocument) {
@@ -153,6 +154,6 @@ public struct LedgerTrial: Hashable, Sendable {
     (self.entries, self.unchecked) = (entries, unchecked)
   }
 
-  /// Whether the ledger would apply it.
+  /// Whether the ledger would apply the operation.
   public var isApplied: Bool { code == "applied" }
 }

@@ -5,23 +5,24 @@ import NIOHTTP1
 
 /// The proxy for the requests to one server.
 package struct HTTPProxy: Sendable {
-  /// How requests pass.
+  /// How requests pass through the proxy.
   package enum Kind: Sendable {
-    /// With their whole URL (RFC 9112 §3.2.2). Proxies allow no tunnel to a port without TLS.
+    /// Requests are sent with their absolute URL (RFC 9112 §3.2.2). Proxies allow no tunnel to a
+    /// port without TLS.
     case forwarding
-    /// In a tunnel (RFC 9110 §9.3.6).
+    /// Requests are sent through a CONNECT tunnel (RFC 9110 §9.3.6).
     case tunnel
     /// SOCKS 5, without authentication.
     case socks
   }
 
   private let kind: Kind
-  /// Where it is.
+  /// The proxy's address.
   package let server: NodeAddress
   /// The field `Proxy-Authorization`.
   private let authorization: HTTPClient.Authorization?
 
-  /// `credentials`: the user, a colon and the password.
+  /// `credentials` are the user, a colon and the password.
   package init(_ kind: Kind, at server: NodeAddress, credentials: [UInt8]?) {
     (self.kind, self.server) = (kind, server)
     authorization = credentials.map { .basic(credentials: $0.base64) }

@@ -5,7 +5,7 @@ import NIOPosix
 import NIOSSL
 import PlainText
 
-/// A request that got no answer.
+/// A request that got no response.
 package struct NoAnswer: Error, Equatable {
   /// The causes that callers treat in their own ways.
   package enum Cause: Sendable, Equatable {
@@ -18,15 +18,15 @@ package struct NoAnswer: Error, Equatable {
     case other
   }
 
-  /// The reason, as text for people.
+  /// The reason, as text for display.
   package let reason: String
   /// Whether the node certainly did not receive the request.
   package let isUnsent: Bool
-  /// Whether the node has answered, and refuses the client's credentials.
+  /// Whether the node has responded, and refuses the client's credentials.
   package let isDenial: Bool
   package let cause: Cause
 
-  /// A failure from its parts.
+  /// Creates a failure from its parts.
   package init(
     reason: String, isUnsent: Bool = false, isDenial: Bool = false, cause: Cause = .other
   ) {
@@ -75,8 +75,8 @@ extension NoAnswer {
     }
   }
 
-  /// BoringSSL shows its reason codes only by their symbolic names. No request was sent, whichever
-  /// it is.
+  /// Classifies a TLS handshake error by its symbolic name, which is all that BoringSSL exposes. In
+  /// every case, no request was sent.
   private init(ofHandshake failure: BoringSSLError) {
     let names: String = String(describing: failure)
     if names.contains("CERTIFICATE_VERIFY_FAILED") {

@@ -4,9 +4,10 @@ import Synchronization
 /// that doubles from `backoffMin` to `backoffMax`; half of it is random. A node's `Retry-After`
 /// lengthens the pause up to `backoffMax`.
 package struct RetryPolicy: Sendable {
-  /// Time limit for all tries together.
+  /// The time limit for all attempts together.
   package var total: Duration
-  /// Time limit for one try. Later ones get the time that has passed, so a slow answer arrives.
+  /// The time limit of one attempt. Later attempts get as long as has already passed, so that a
+  /// slow response can arrive.
   package var attempt: Duration
   /// Whether a node may wait before it answers, so that a cancelled try does not show it is frozen.
   package var isLongPoll = false
@@ -15,12 +16,12 @@ package struct RetryPolicy: Sendable {
   /// The longest pause.
   package var backoffMax: Duration = .seconds(1)
 
-  /// A policy with these time limits.
+  /// Creates a policy with these time limits.
   package init(total: Duration = .seconds(10), attempt: Duration = .seconds(4)) {
     (self.total, self.attempt) = (total, attempt)
   }
 
-  /// The pause after a round, before its random part is subtracted. Rounds count from 0.
+  /// Returns the pause after a round, before its random part is subtracted. Rounds count from 0.
   package func pause(afterRound round: Int, retryAfter: Duration?) -> Duration {
     let doubled = backoffMin * (1 << min(round, 16))
     return min(backoffMax, max(doubled, retryAfter ?? .zero))
@@ -48,7 +49,7 @@ package final class SilentNodes: Sendable {
     }
   }
 
-  /// The nodes in the order in which to ask them, from `first` on.
+  /// Returns the nodes in the order in which to ask them, from `first` on.
   fileprivate func order(of nodes: [NodeAddress], startingAt first: Int) -> [NodeAddress] {
     let urls = urls.withLock { $0 }
     let all = nodes.indices.map { nodes[(first + $0) % nodes.count] }
@@ -60,14 +61,13 @@ package final class SilentNodes: Sendable {
   }
 }
 
-/// The tries of one request: which node is next, how long it may take, and the pauses between
-/// rounds. Every command and benchmark retries through it; the caller judges the answers.
+/// The attempts of one request: which node is next, how long it may take, and the pauses between
+/// rounds. Every command and benchmark retries through it; the caller judges the responses.
 package struct NodeRounds {
-  /// One try.
   package struct Attempt: Sendable {
     /// The node to ask.
     package let node: NodeAddress
-    /// Its time limit.
+    /// The attempt's time limit.
     package let limit: Duration
   }
 
@@ -82,7 +82,8 @@ package struct NodeRounds {
   private var round = 0
   private var retryAfter: Duration?
 
-  /// Starts the time. `first`: the position of the first node. `silent` may outlast the request.
+  /// Starts the timeout. `first` is the index of the first node to try, and `silent` may be shared
+  /// between requests.
   package init(
     _ nodes: [NodeAddress], startingAt first: Int = 0, _ policy: RetryPolicy,
     silent: SilentNodes = SilentNodes()
@@ -92,14 +93,14 @@ package struct NodeRounds {
     left = silent.order(of: nodes, startingAt: first)[...]
   }
 
-  /// The time until the limit for all tries.
+  /// The time until the limit for all attempts.
   package var timeLeft: Duration { max(deadline - .now, .zero) }
 
   /// Whether every node was tried in this round.
   package var isRoundOver: Bool { left.isEmpty }
 
-  /// The next try, after a pause if a round is over. Nil when the time is up or the task is
-  /// cancelled.
+  /// Returns the next attempt, after a pause if a round is over. Nil when the time is up or the
+  /// task is cancelled.
   package mutating func next() async -> Attempt? {
     if isRoundOver {
       let pause =
@@ -113,7 +114,7 @@ package struct NodeRounds {
     return Attempt(node: node, limit: min(time, max(policy.attempt, policy.total - time)))
   }
 
-  /// Makes a try, and notes whether the node answered and how long it asks to wait.
+  /// Makes an attempt, and notes whether the node answered and how long it asks to wait.
   package mutating func send(
     _ request: NodeRequest, _ attempt: Attempt, with client: NodeClient
   ) async throws(NoAnswer) -> Answer {
@@ -128,7 +129,7 @@ package struct NodeRounds {
     }
   }
 
-  /// The same with the failure as a value.
+  /// Makes an attempt, and returns a failure instead of throwing it.
   package mutating func reply(
     to request: NodeRequest, _ attempt: Attempt, with client: NodeClient
   ) async -> Result<Answer, NoAnswer> {
@@ -137,7 +138,7 @@ package struct NodeRounds {
     }
   }
 
-  /// Gives the node of this try the next one too.
+  /// Uses this attempt's node for the next attempt too.
   package mutating func stay(at attempt: Attempt) { left = [attempt.node] + left }
 
   /// Begins a round with the present ``nodes``, without a pause.

@@ -1,12 +1,12 @@
 import LedgerRecords
 
-/// Decides what the failed tries of one operation prove. Everything in Swift that sends an
+/// Decides what the failed attempts of one operation prove. Everything in Swift that sends an
 /// operation uses it.
 ///
 /// An operation is "not made" only if no try can have reached a node, or if a node itself says so
-/// for every try. Everything else is in doubt.
+/// for every attempt. Everything else is in doubt.
 package struct OutcomeClassifier: Sendable {
-  /// What follows from a try that has not returned the applied operation.
+  /// What follows from an attempt that has not returned the applied operation.
   package enum Verdict: Sendable {
     /// Another try may give the outcome.
     case retry
@@ -18,10 +18,10 @@ package struct OutcomeClassifier: Sendable {
     case inDoubt
   }
 
-  /// Whether one of the tries so far may have made the operation.
+  /// Whether one of the attempts so far may have made the operation.
   package private(set) var isInDoubt = false
 
-  /// No try was made yet.
+  /// Creates a classifier for an operation that has not been sent yet.
   package init() {}
 
   /// Notes a request that failed as a whole, or whose response cannot be used.
@@ -33,14 +33,16 @@ package struct OutcomeClassifier: Sendable {
     case .success(let answer):
       if let code = answer.nodeErrorCode { return note(status: answer.status, code: code) }
       isInDoubt = true
-      // A proxy would refuse the size again. It may also have refused that of the response.
+      // A proxy would refuse the size again. It may also have refused the response, after the
+      // operation was applied.
       return answer.status == 413 ? .inDoubt : .retry
     }
   }
 
   /// Notes a node's own error about the operation, such as an element of a batch response.
   package mutating func note(status: Int, code: String) -> Verdict {
-    // These two concern the id, so they hold for all tries. Other errors speak only for their own.
+    // These two errors concern the id, so they hold for all attempts. Any other error describes
+    // only its own attempt.
     if status == 409, OutcomeCode.rejectionNames.contains(code) { return .rejected }
     if code == OutcomeCode.idReused.name { return .refused }
     guard code != "outcome_unknown", status / 100 == 4 || status == 503 || status == 507 else {
@@ -57,8 +59,8 @@ extension OutcomeCode {
 }
 
 extension Answer {
-  /// The codes with which nodes before 1.4.0 refuse a request for operations. It leaves out those
-  /// that gateways use too, such as `body_too_large`. Any other code leaves doubt.
+  /// The codes with which nodes before 1.4.0 refuse a request for operations. It omits those that
+  /// gateways use too, such as `body_too_large`. Any other code leaves doubt.
   private static let unmarkedCodes: Set<String> = [
     "account_not_allowed", "administration_elsewhere", "api_key_invalid", "authorization_repeated",
     "certificate_refused", "certificate_required", "credentials_disagree", "credentials_missing",
@@ -83,7 +85,7 @@ extension Answer {
     !isMarked && body?["code"] == "parameter_invalid" && body?["field"] == "after"
   }
 
-  /// The code of an error that a node has written; nil if a gateway may have written it.
+  /// The code of an error that a node has written, or nil if a gateway may have written it.
   ///
   /// An unmarked 5xx never counts: gateways use the same words, such as `overloaded`.
   package var nodeErrorCode: String? {
@@ -98,14 +100,14 @@ extension Answer {
     return status / 100 == 4 && isKnown ? code : nil
   }
 
-  /// Whether the same request may succeed later or at another node.
+  /// Returns whether the same request may succeed later or at another node.
   static func isTransient(status: Int, code: String?) -> Bool {
     [408, 425, 429].contains(status) || status >= 500 || code == "other_ledger"
   }
 }
 
 extension Result<Answer, NoAnswer> {
-  /// Why a try gave no outcome, for people.
+  /// Why an attempt gave no outcome, for display.
   package var failureReason: String {
     switch self {
     case .failure(let silence): silence.reason
