@@ -8,12 +8,13 @@ import Synchronization
 package struct ListedObject {
   package let key: String
   package var byteCount: Int?
-  /// Whether its storage class must be thawed before it is read.
+  /// Whether the object's storage class must be thawed before it is read.
   package var isCold: Bool = false
 }
 
 extension BucketClient {
-  /// Most bytes of one request. S3 demands at least 5 MiB of all parts but the last.
+  /// The maximum number of bytes in one request. S3 demands at least 5 MiB of all parts but the
+  /// last.
   package static let partByteCount = 8 << 20
 
   /// The keys with a prefix, in their order, a page at a time while `body` returns true. With
@@ -44,7 +45,7 @@ extension BucketClient {
     }
   }
 
-  /// The names of the folders directly below a prefix.
+  /// Returns the names of the folders directly below a prefix.
   package func folders(in folder: BucketURL) throws(BucketError) -> [String] {
     var names: [String] = []
     try list(folder.prefix, isShallow: true) { page in
@@ -54,7 +55,7 @@ extension BucketClient {
     return names
   }
 
-  /// A part of an object, and the length of the whole; nil if there is no such object.
+  /// Returns a part of an object, and the length of the whole, or nil if there is no such object.
   package func get(_ key: String, _ range: Range<Int>) throws(BucketError) -> (
     bytes: [UInt8], wholeCount: Int?
   )? {
@@ -85,7 +86,7 @@ extension BucketClient {
     let (size, isConditional) = (Self.partByteCount, !lacksConditions.load(ordering: .relaxed))
     if loss(of: key) != nil { return false }
     if !isConditional, try get(key, 0..<1) != nil { return false }
-    // This only saves an upload. Some rights make S3 answer 403 for a key without an object.
+    // This only saves an upload. Some permissions make S3 answer 403 for a key without an object.
     if isConditional, bytes.byteCount > 1 << 20, (try? get(key, 0..<1)) != nil { return false }
     let condition = isConditional ? ["if-none-match": "*"] : [:]
     do throws(BucketError) {
@@ -121,7 +122,8 @@ extension BucketClient {
           body: Array(list.utf8)))
       return true
     } catch {
-      // An upload is unknown after a try whose answer was lost has completed it.
+      // The multipart upload is unknown if an earlier attempt completed it and its response was
+      // lost.
       if error.has(code: "PreconditionFailed") || error.has(code: "NoSuchUpload") { return false }
       guard isConditional, error.has(code: "NotImplemented") else { throw error }
       lacksConditions.store(true, ordering: .relaxed)

@@ -4,8 +4,8 @@ import HybridTime
 import PlainText
 import Synchronization
 
-/// Asks one bucket of a store with the interface of S3. Calls block their thread. It follows no
-/// redirect, and has no way to delete.
+/// A client for one bucket of an S3-compatible store. Calls block their thread. It follows no
+/// redirects, and cannot delete objects.
 package final class BucketClient: Sendable {
   struct Answer: Sendable {
     let status: Int
@@ -13,18 +13,18 @@ package final class BucketClient: Sendable {
     let body: [UInt8]
   }
 
-  /// Codes with which a status below 500 asks for another try.
+  /// The error codes that call for a retry although their status is below 500.
   private static let passingCodes: Set = [
     "RequestTimeout", "SlowDown", "ConditionalRequestConflict", "OperationAborted", "BadDigest",
     "IncompleteBody", "XAmzContentSHA256Mismatch", "InternalError",
   ]
 
-  /// How long a store that has served a request may then be away.
+  /// How long to keep retrying if a store that has responded before becomes unreachable.
   package static let usualPatience: Duration = .seconds(45)
-  /// After so many tries, a store that has never served is given up.
+  /// After this many attempts, a store that has never served is given up.
   private static let shortAttemptCount: Int = 8
 
-  /// What the store has been able to read.
+  /// Tracks which reads have recently succeeded and failed.
   private struct Reads {
     var lastKey: String?
     var lost: [String: (error: BucketError, until: ContinuousClock.Instant)] = [:]
@@ -35,20 +35,20 @@ package final class BucketClient: Sendable {
   let creationFields: [String: String]
   private let settings: BucketSettings
   private let http: NodeClient
-  /// For long bodies. While buffers on the way drain into a slow link, the store seems silent.
+  /// A separate client for large uploads, during which a slow link can make the store seem silent.
   private let uploads: NodeClient
   private let patience: Duration
   private let credentials: CredentialSource
   private let hasServed: Atomic<Bool> = Atomic(false)
   private let reads: Mutex<Reads> = Mutex(Reads())
-  /// The store's clock minus this host's, seconds. S3 refuses a difference of 15 minutes.
+  /// The store's clock minus this host's, in seconds. S3 refuses a difference of 15 minutes.
   private let clockOffset = Atomic<Int64>(0)
   private let sentCount = Atomic(0)
   /// Whether the store has refused `If-None-Match`.
   let lacksConditions = Atomic(false)
 
-  /// A client for the URL's bucket, by the variables of this process. `patience`: how long a
-  /// request is tried again after its first failure.
+  /// Creates a client for the URL's bucket, by the variables of this process. `patience` says how
+  /// long a request is tried again after its first failure.
   package init(
     for url: BucketURL, patience: Duration = usualPatience, encryption: ServerEncryption? = nil
   ) throws(BucketError) {
@@ -70,10 +70,10 @@ package final class BucketClient: Sendable {
 
   deinit { for client in [http, uploads] { client.closeBlocking() } }
 
-  /// The store's time, seconds since 1970.
+  /// The store's time, in seconds since 1970.
   private var now: Int64 { Int64(time(nil)) + clockOffset.load(ordering: .relaxed) }
 
-  /// Number of requests so far, with the repeated ones.
+  /// The number of requests so far, with the repeated ones.
   package var requestCount: Int { sentCount.load(ordering: .relaxed) }
 
   func url(of key: String) -> String { "s3://\(bucket)/\(key)" }
@@ -81,7 +81,7 @@ package final class BucketClient: Sendable {
   /// Sends a request until it succeeds, is refused, or has had all its tries.
   func send(_ request: StoreRequest) throws(BucketError) -> Answer {
     if request.isObjectRead, let error = loss(of: request.key) { throw error }
-    // One more try is for a clock or for credentials that have been corrected.
+    // Allow one extra attempt after the clock or the credentials were corrected.
     var (attempt, mayCorrect, end) = (0, true, ContinuousClock.Instant?.none)
     while true {
       var pause: Duration = .milliseconds(100 << min(attempt, 5))
@@ -119,7 +119,8 @@ package final class BucketClient: Sendable {
     return count < settings.attemptCountMax ?? usual && (.now < end || request.isLong && count < 4)
   }
 
-  /// Tells one unreadable object from an outage, and throws damage for it.
+  /// Distinguishes a single unreadable object from an outage of the store, and reports the former
+  /// as corruption.
   private func retryIfOthersAreRead(_ request: StoreRequest, after error: BucketError)
     throws(BucketError) -> Answer?
   {
@@ -146,7 +147,7 @@ package final class BucketClient: Sendable {
     throw damage
   }
 
-  /// Why the store could not read an object a moment ago.
+  /// Returns why the store could not read an object a moment ago.
   func loss(of key: String) -> BucketError? {
     reads.withLock { $0.lost[key].flatMap { .now < $0.until ? $0.error : nil } }
   }
@@ -170,7 +171,8 @@ package final class BucketClient: Sendable {
     }
   }
 
-  /// Whether the store's clock is far from the time that was signed. Later requests then use it.
+  /// Returns whether the store's clock is far from the time that was signed. Later requests then
+  /// use it.
   private func adoptClock(of answer: Answer) -> Bool {
     guard let theirs = answer.fields["date"].flatMap(HTTPDate.unixSeconds),
       (0..<8_000_000_000).contains(theirs)
@@ -181,7 +183,8 @@ package final class BucketClient: Sendable {
     return true
   }
 
-  /// Nil for a success. Of an error it shows only code and message: the rest may repeat the token.
+  /// Converts a response to an error, or returns nil for a success. Only the code and message are
+  /// shown, because the rest may contain the token.
   private func failure(in answer: Answer, to request: StoreRequest, _ signer: Credentials)
     -> BucketError?
   {

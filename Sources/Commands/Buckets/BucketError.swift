@@ -7,14 +7,14 @@ package enum BucketError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Outage: Sendable {
     /// The store asks for fewer requests.
     case throttled
-    /// Its certificate is not trusted, which no retry changes.
+    /// The store's certificate is not trusted, which no retry changes.
     case untrustedCertificate
     case other
   }
 
   /// A URL, a variable or a file of settings is invalid.
   case settings(String)
-  /// The store has given no answer, or says that it cannot serve now.
+  /// The store has given no response, or says that it cannot serve now.
   case unreachable(String, cause: Outage = .other)
   /// The store refuses the request, with this code, or has no backup.
   case refused(String, code: String = "")
@@ -23,15 +23,15 @@ package enum BucketError: Error, Equatable, Sendable, CustomStringConvertible {
   /// A newer version wrote the manifest.
   case newerVersion(url: String)
 
-  /// Whether the store has answered with this code.
+  /// Returns whether the store has answered with this code.
   func has(code: String) -> Bool { if case .refused(_, code) = self { true } else { false } }
 
-  /// Nil unless the store is unreachable.
+  /// `outage` is nil unless the store is unreachable.
   var outage: Outage? { if case .unreachable(_, let cause) = self { cause } else { nil } }
 
   package var description: String { failure.message }
 
-  /// The end of a command that cannot go on.
+  /// The command failure for this error.
   package var failure: CommandFailure {
     switch self {
     case .settings(let sentence): CommandFailure(.usage, sentence)
@@ -46,7 +46,7 @@ package enum BucketError: Error, Equatable, Sendable, CustomStringConvertible {
 }
 
 extension BucketError {
-  /// The error for a request that got no response. `subject` begins its sentence.
+  /// Creates the error for a request that got no response. `subject` begins its sentence.
   init(_ silence: NoAnswer, subject: String) {
     let reason: String =
       switch silence.cause {

@@ -9,11 +9,11 @@ struct BucketSettings: Sendable {
   let region: String
   /// The server of the bucket.
   let server: NodeAddress
-  /// What a path has before the key: nothing if the server's name has the bucket.
+  /// The path before an object's key, which is empty if the host name contains the bucket.
   let root: String
-  /// A file with the authorities of the store's certificate; nil for the system's.
+  /// A file with the authorities of the store's certificate, or nil for the system's.
   let authorities: String?
-  /// How often a request is sent at most; nil if only the time limits that.
+  /// How often a request is sent at most, or nil if only the time limits that.
   let attemptCountMax: Int?
   let variable: Variables
 
@@ -82,7 +82,7 @@ struct BucketSettings: Sendable {
     return address
   }
 
-  /// The server that exchanges a web identity token for credentials.
+  /// Returns the server that exchanges a web identity token for credentials.
   func tokenServer() throws(BucketError) -> NodeAddress {
     let own: String? =
       variable("AWS_ENDPOINT_URL_STS") ?? variable("AWS_ENDPOINT_URL")
@@ -94,7 +94,7 @@ struct BucketSettings: Sendable {
     return try Self.address(own, of: "sts", in: region)
   }
 
-  /// A client that must be closed. `silence`: a request ends after so long without a byte.
+  /// Returns a client that must be closed. `silence`: a request ends after so long without a byte.
   func client(for server: NodeAddress, silence: Duration?) throws(BucketError) -> NodeClient {
     do {
       return try NodeClient(
@@ -122,7 +122,7 @@ struct BucketSettings: Sendable {
     return variable("HOME").flatMap { path.hasPrefix("~/") ? $0 + path.dropFirst() : nil } ?? path
   }
 
-  /// The profile's settings in both files; nil if neither has it.
+  /// Returns the profile's settings in both files, or nil if neither has it.
   private static func profile(_ variable: Variables) -> [String: String]? {
     func sections(_ file: String) -> [String: [String: String]] {
       ProfileFile((try? PosixFileSystem().content(path(of: file, variable))) ?? []).sections

@@ -8,7 +8,7 @@ package struct BucketURL: Hashable, Sendable, CustomStringConvertible {
   /// The parts of the key between its slashes.
   package let parts: [String]
 
-  /// Whether a path on a command line means a bucket.
+  /// Returns whether a path on a command line means a bucket.
   package static func isMeant(by text: String) -> Bool { text.utf8.starts(with: scheme.utf8) }
 
   /// The key is taken as it is written, without escapes.
@@ -35,10 +35,10 @@ package struct BucketURL: Hashable, Sendable, CustomStringConvertible {
 
   package var key: String { parts.joined(separator: "/") }
 
-  /// The beginning of all keys below it.
+  /// The beginning of all keys below the URL.
   package var prefix: String { parts.map { $0 + "/" }.joined() }
 
-  /// The URL of something below it.
+  /// Returns the URL of something below the URL.
   package func appending(_ path: String) -> BucketURL {
     BucketURL(bucket: bucket, parts: parts + Self.parts(of: path.utf8))
   }

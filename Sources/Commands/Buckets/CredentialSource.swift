@@ -10,14 +10,14 @@ import Synchronization
 package struct Credentials: Equatable, Sendable {
   let keyID: String
   let secret: String
-  /// Of temporary credentials.
+  /// The session token of temporary credentials.
   let token: String?
-  /// Seconds since 1970; nil if they do not expire.
+  /// Seconds since 1970, or nil if they do not expire.
   var expiry: Int64?
 }
 
 extension Credentials {
-  /// From the key's id, its secret, the token and the expiry. Nil if they are not usable.
+  /// From the key's id, its secret, the token and the expiry. Returns nil if they are not usable.
   fileprivate init?(_ given: [String?]) {
     // A value from a file may end with a line break.
     let values: [String?] = given.map { $0.map(NameText.trimmed).flatMap { $0.isEmpty ? nil : $0 } }
@@ -44,18 +44,19 @@ extension Credentials {
 /// Finds the credentials where AWS's tools do, except at the instance metadata service, and renews
 /// those that expire.
 final class CredentialSource: Sendable {
-  /// Credentials are renewed so many seconds before they expire, or after half of their time.
+  /// Credentials are renewed this many seconds before they expire, or after half of their time.
   private static let marginSeconds: Int64 = 300
   private static let byteCountMax: Int = 64 << 10
 
   private let settings: BucketSettings
-  /// The last ones, and when they are renewed. If they are no longer valid, the lock is held during
+  /// The cached credentials, and when to renew them. If they have expired, the lock is held during
   /// the renewal, so that many threads cause only one.
   private let last: Mutex<(credentials: Credentials, due: Int64)?> = Mutex(nil)
 
   init(_ settings: BucketSettings) { self.settings = settings }
 
-  /// `now`: seconds since 1970. `refused`: those that the store has just refused.
+  /// Returns valid credentials. `now` is in seconds since 1970, and `refused` are the credentials
+  /// that the store has just refused.
   func current(at now: Int64, replacing refused: Credentials? = nil) throws(BucketError)
     -> Credentials
   {
@@ -73,7 +74,8 @@ final class CredentialSource: Sendable {
         last = new
         return new.credentials
       } catch {
-        // While their file is being written, or their service is away, the last ones stay.
+        // Keep the cached credentials while their file is being written or their service is
+        // unreachable.
         guard let known = last?.credentials else { throw error }
         guard now < known.expiry ?? .max, known != refused else {
           last?.credentials.expiry = .min
@@ -87,7 +89,7 @@ final class CredentialSource: Sendable {
     }
   }
 
-  /// Requests go on with the valid credentials meanwhile, however long their service takes.
+  /// Renews the credentials in the background, while requests continue with the valid ones.
   private func renewEarly(_ known: Credentials, at now: Int64) {
     let new: (credentials: Credentials, due: Int64)? = try? renewed(at: now)
     last.withLock { last in
@@ -102,7 +104,8 @@ final class CredentialSource: Sendable {
     return (new, isFetched ? due ?? .max : .min)
   }
 
-  /// Those that are not fetched are read for each request, because their file may be replaced.
+  /// Loads the credentials. Static ones are read for each request, because their file may be
+  /// replaced.
   private func read() throws(BucketError) -> (Credentials, isFetched: Bool) {
     let keys: [String] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"]
     let role: [String] = ["web_identity_token_file", "role_arn", "role_session_name"]

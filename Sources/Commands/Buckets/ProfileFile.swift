@@ -1,6 +1,6 @@
 /// The file `credentials` or `config` of AWS's tools.
 package struct ProfileFile: Sendable {
-  /// By section. A setting that is indented below an empty one is called `outer.inner`.
+  /// The settings of each section. One that is indented below an empty one is named `outer.inner`.
   package private(set) var sections: [String: [String: String]] = [:]
 
   /// Lines that are no settings are ignored.

@@ -1,10 +1,10 @@
 import PaymentFiles
 
-/// The XML of a store's answer.
+/// The XML of a store's response.
 package struct StoreDocument: Sendable {
   private static let depthMax = 8
 
-  /// The name of the outermost element; empty if the bytes are no XML.
+  /// The name of the outermost element, or empty if the bytes are no XML.
   package private(set) var root = ""
   private var texts: [String: [String]] = [:]
   /// The values of each `Contents` of a list.
@@ -38,6 +38,6 @@ package struct StoreDocument: Sendable {
     }
   }
 
-  /// The texts of the elements at a path below the root, such as `Contents/Key`.
+  /// Returns the texts of the elements at a path below the root, such as `Contents/Key`.
   package subscript(path: String) -> [String] { texts[path] ?? [] }
 }

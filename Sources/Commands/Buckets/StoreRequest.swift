@@ -7,7 +7,7 @@ import HybridTime
 package struct ServerEncryption: Sendable {
   let fields: [String: String]
 
-  /// Nil if neither is given. A key alone means `aws:kms`.
+  /// Returns nil if neither a method nor a key is given. A key alone implies `aws:kms`.
   package init?(algorithm: String?, key: String?) throws(BucketError) {
     guard let name = algorithm ?? key.map({ _ in "aws:kms" }) else { return nil }
     guard ["aws:kms", "aws:kms:dsse"].contains(name) || name == "AES256" && key == nil,
@@ -25,13 +25,13 @@ package struct ServerEncryption: Sendable {
 /// A request to a store.
 struct StoreRequest: Sendable {
   var method = "GET"
-  /// Empty for the bucket itself.
+  /// The object's key, or empty for a request to the bucket itself.
   var key = ""
   var query: [String: String] = [:]
-  /// By their names in small letters.
+  /// The header fields, keyed by their lower-case names.
   var fields: [String: String] = [:]
   var body: [UInt8]?
-  /// Most bytes of the answer's body; an error may always have 64 KiB.
+  /// The maximum number of bytes in the response's body; an error may always have 64 KiB.
   var answerByteCountMax = 0
   /// The outermost element of a success, if that is XML.
   var root: String?
@@ -39,8 +39,8 @@ struct StoreRequest: Sendable {
   var isObjectRead: Bool { method == "GET" && !key.isEmpty }
   var isLong: Bool { body?.count ?? 0 > 64 << 10 || query["uploadId"] != nil }
 
-  /// Whether a response with a status of success is the store's result. S3 may send the status
-  /// before an error, and a gateway may send a page of its own.
+  /// Returns whether a response with a status of success is the store's result. S3 may send the
+  /// status before an error, and a gateway may send a page of its own.
   func isSatisfied(by answer: BucketClient.Answer) -> Bool {
     if let root { return StoreDocument(answer.body).root == root }
     if method == "PUT" { return answer.body.isEmpty && answer.fields["etag"] != nil }
@@ -48,7 +48,7 @@ struct StoreRequest: Sendable {
       || answer.fields["etag"] != nil && answer.fields["content-type"]?.contains("html") != true
   }
 
-  /// With a signature of version 4 in its header, for a time in seconds since 1970.
+  /// Returns the request signed with AWS Signature Version 4, for a time in seconds since 1970.
   func signed(by credentials: Credentials, _ settings: BucketSettings, at seconds: Int64)
     -> NodeRequest
   {

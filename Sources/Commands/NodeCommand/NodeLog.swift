@@ -10,7 +10,7 @@ struct NodeLog: LogHandler {
   static let level = Mutex(Logger.Level.info)
 
   private let label: String
-  /// Nil for JSON.
+  /// The handler for text lines, or nil if the log is in JSON.
   private let text: StreamLogHandler?
   var metadata: Logger.Metadata = [:]
 
@@ -51,7 +51,7 @@ struct NodeLog: LogHandler {
     _ = HostOutput.write(line + [0x0a], to: STDERR_FILENO)
   }
 
-  /// A line of JSON as a format of strftime(3).
+  /// Returns a line of JSON as a format of strftime(3).
   static func lastLine(_ message: String, node: String) -> String {
     String(
       decoding: line("%FT%TZ", .critical, node.replacing("%", with: "%%"), message, [:]),

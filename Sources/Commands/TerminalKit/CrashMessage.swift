@@ -5,7 +5,7 @@ import Glibc
 package enum CrashMessage {
   /// Exit status if memory is exhausted (`EX_OSERR`).
   package static let memoryStatus: Int32 = 71
-  /// The start of a line may have the fields of strftime(3).
+  /// A prepared crash message, whose start may contain strftime(3) fields.
   private typealias Line = UnsafeMutablePointer<CChar>?
 
   // `nonisolated(unsafe)`: they are set before other threads start, and never freed.
@@ -29,7 +29,7 @@ package enum CrashMessage {
     }
   }
 
-  /// Allocates nothing.
+  /// The signal handler. It must not allocate memory.
   private static func handle(_ number: Int32) {
     let isShort = errno == ENOMEM || !canMap(byteCount: 16 << 20)
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: 1024) { buffer in

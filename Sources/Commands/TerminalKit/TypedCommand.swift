@@ -14,7 +14,7 @@ package struct TypedCommand {
   /// The names of the subcommands, and then all other arguments.
   package let arguments: [String]
 
-  /// `shared`: the options with a value that may also precede a subcommand.
+  /// `shared` is the options with a value that may also precede a subcommand.
   package init(_ typed: [String], of root: any ParsableCommand.Type, shared: Set<String> = []) {
     var (command, names, options, rest) = (root, [String](), [String](), typed[...])
     while let word = rest.first, !command.configuration.subcommands.isEmpty {
@@ -39,7 +39,8 @@ package struct TypedCommand {
     arguments = names + options
   }
 
-  /// `--format` is declared once for all commands, so it has only the formats that all have.
+  /// Rewrites `--format` to a command's own format option, because the shared option accepts only
+  /// the formats that all commands have.
   private static func passFormats(in words: inout [String], to option: String) {
     for place in words.prefix(while: { $0 != "--" }).indices
     where name(of: words[place]) == "--format" {

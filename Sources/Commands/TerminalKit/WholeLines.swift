@@ -3,10 +3,10 @@ import Synchronization
 
 /// Writes lines so that a signal ends the program only between two of them.
 enum WholeLines {
-  /// Bytes that a pipe takes at once or not at all (`PIPE_BUF`).
+  /// The number of bytes that a pipe takes at once or not at all (`PIPE_BUF`).
   private static let atomicByteCount = 4096
   private static let writing: Int32 = -1
-  /// 0, ``writing``, or the signal that has arrived.
+  /// Either 0 while idle, ``writing`` during a write, or the number of a signal that has arrived.
   private static let state = Atomic<Int32>(0)
 
   /// Takes over the signals that have their default action.

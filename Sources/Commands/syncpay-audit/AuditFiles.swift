@@ -10,8 +10,8 @@ typealias AuditFiles = BucketFiles<PosixFileSystem>
 
 private let wasMemoryNoted = Atomic(false)
 
-/// Says once if data must stay in memory: at once, because the kernel may end the process before
-/// the report is complete.
+/// The local file system. If temporary data must stay in memory, it warns immediately, because the
+/// kernel may kill the process before the report is complete.
 private let localFiles = PosixFileSystem { reason in
   guard !wasMemoryNoted.exchange(true, ordering: .relaxed) else { return }
   Terminal.complain(
@@ -23,11 +23,11 @@ private let backups = AttachedBackups()
 
 /// The files of all reports.
 let hostFiles = AuditFiles(localFiles, with: backups)
-/// The same, where a user may name a pipe.
+/// The file system for arguments that may also name a pipe.
 let givenFiles = BucketFiles(GivenFiles(localFiles), with: backups)
 
 /// Makes a backup readable if a path is the URL of one, and returns its history. With
-/// `allowsDamage`, an older manifest stands in for a damaged one.
+/// `allowsDamage`, an older manifest stands in for a corrupted one.
 @discardableResult
 func attach(_ path: String, allowsDamage: Bool = false) throws -> BucketHistory? {
   do throws(BucketError) {

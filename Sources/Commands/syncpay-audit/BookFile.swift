@@ -14,7 +14,7 @@ struct BookExportError: Error {
 
 /// A file that entries are exported to.
 protocol BookFile: AnyObject {
-  /// `isNew`: no earlier export has it.
+  /// Adds an entry. `isNew` says that no earlier export contains it.
   func take(_ entry: BookEntry, isNew: Bool) throws(BookExportError)
   /// Writes what is left.
   func finish() throws(BookExportError)

@@ -13,7 +13,7 @@ import PlainText
 import LedgerRecords
 import SegmentLog
 
-/// `syncpay-audit export`.
+/// The command `syncpay-audit export`.
 struct ExportCommand: ParsableCommand {
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case hledger, sqlite, csv, ndjson
@@ -118,7 +118,7 @@ struct ExportCommand: ParsableCommand {
         + "--ignore-assertions.")
   }
 
-  /// The batch up to which the earlier export goes; zero without one.
+  /// Returns the batch up to which the earlier export goes, or zero without one.
   private func earlierEnd(in log: AgreedLog<AuditFiles>) throws -> LogIndex {
     guard let since else { return .zero }
     guard let note = earlierManifest?["checkpoint"]?.text,
@@ -133,7 +133,8 @@ struct ExportCommand: ParsableCommand {
   func run() throws {
     let directories = log.directories
     for directory in directories { try attach(directory) }
-    // Before the log: a running node signs only what that has already.
+    // Read the checkpoints before the log, so that a running node's log already contains what they
+    // cover.
     let signed = try syncpay_audit.run { () throws(AuditError) in
       try SignedCheckpoints(beside: directories, policyPath: policy, in: hostFiles)
     }
@@ -228,7 +229,7 @@ struct ExportCommand: ParsableCommand {
     return (count, time, day(reached.time), used, firstDay, to == .hledger && journal.asserts)
   }
 
-  /// Gives the file its name, and writes its manifest. `leftOut`: the committed events after its
+  /// Gives the file its name, and writes its manifest. `leftOut` is the committed events after its
   /// end.
   private func publish(
     _ path: String, _ written: Written, after first: LogIndex, _ end: FoundCheckpoint,

@@ -11,7 +11,7 @@ import HostFiles
 import PlainText
 import SegmentLog
 
-/// `syncpay-audit segment`.
+/// The command `syncpay-audit segment`.
 struct SegmentCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "segment",
@@ -89,7 +89,8 @@ struct SegmentCommand: ParsableCommand {
     throw ExitCode(status)
   }
 
-  /// In an archive they are beside the segment, in a backup beside its directory.
+  /// Finds a segment's claims file, which is beside the segment in an archive, and beside its
+  /// directory in a backup.
   private static func claims(of id: SegmentID, near directory: String) -> String? {
     [directory, directory + "/.."].lazy.compactMap { parent in
       let path = "\(parent)/\(SegmentClaims.directoryName)"
@@ -101,7 +102,7 @@ struct SegmentCommand: ParsableCommand {
 
 extension SegmentTable: ExpressibleByArgument {}
 
-/// `syncpay-audit checkpoints`.
+/// The command `syncpay-audit checkpoints`.
 struct CheckpointsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "checkpoints",
@@ -137,7 +138,7 @@ struct CheckpointsCommand: ParsableCommand {
     Terminal.data(lines: summary.bytes + [0x0a])
   }
 
-  /// What other processes need to read the same segments while the backup grows.
+  /// Returns what other processes need to read the same segments while the backup grows.
   private func json(_ history: BucketHistory) -> JSONMembers {
     let sizes = Dictionary(history.pieces.map { ($0.segment, $0.range.upperBound) }) { $1 }
     let segments = sizes.sorted { $0.key < $1.key }.map { id, size -> JSONMembers in

@@ -7,7 +7,7 @@ import HybridTime
 import LedgerRecords
 import SegmentLog
 
-/// `syncpay-audit statement`.
+/// The command `syncpay-audit statement`.
 struct StatementCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "statement",

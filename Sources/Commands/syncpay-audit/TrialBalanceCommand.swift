@@ -5,7 +5,7 @@ import Books
 import CommandKit
 import LedgerRecords
 
-/// `syncpay-audit trial-balance`.
+/// The command `syncpay-audit trial-balance`.
 struct TrialBalanceCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "trial-balance",

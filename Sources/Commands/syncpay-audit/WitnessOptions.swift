@@ -2,7 +2,7 @@ import ArgumentParser
 import Audit
 import ClockAudit
 
-/// The option of the commands that compare stamps with the clocks of witnesses.
+/// The option of the commands that compare timestamps with the clocks of witnesses.
 struct WitnessOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(

@@ -20,12 +20,12 @@ struct SmallServer {
     }
   }
 
-  /// The path has no query.
+  /// A request handler. The path that it receives has no query.
   typealias Respond = @Sendable (_ method: String, _ path: String, _ body: String) -> Answer
 
   let address: NodeAddress
 
-  /// `option`: the one that has given the address.
+  /// Parses the listening address. `option` names the option that it came from, for error messages.
   init(_ text: String, option: String) throws(CommandFailure) {
     guard let address = NodeAddress(typed: text), !text.contains("/"), text.contains(":"),
       !address.isSocket

@@ -20,7 +20,7 @@ package final class AttachedBackups: Sendable {
   private let backups = Mutex<[String: Backup]>([:])
   private let room = FetchedFiles(in: PosixFileSystem()) { end("\($0).") }
 
-  /// The objects of the log that were found to be damaged.
+  /// The objects of the log that were found to be corrupted.
   private let damaged: Mutex<[StoredObject: BucketError]> = Mutex([:])
   /// The other histories at the URL that was attached last.
   private let otherHistories: Mutex<[BucketHistory]> = Mutex([])
@@ -28,13 +28,13 @@ package final class AttachedBackups: Sendable {
   private let salvages: Bool
   private let hasResumed: Atomic<Bool> = Atomic(false)
 
-  /// With `salvages`, a backup is read without the damaged objects that its log does not need.
+  /// With `salvages`, a backup is read without the corrupted objects that its log does not need.
   package init(patience: Duration = BucketClient.usualPatience, salvages: Bool = false) {
     (self.patience, self.salvages) = (patience, salvages)
   }
 
   /// Reads the manifests of the backup at a URL. With `allowsDamage`, an older manifest stands in
-  /// for a damaged one.
+  /// for a corrupted one.
   package func attach(_ text: String, allowsDamage: Bool = false) throws(BucketError)
     -> BucketHistory
   {
@@ -59,8 +59,9 @@ package final class AttachedBackups: Sendable {
     return history
   }
 
-  /// The last checkpoint at or before a batch. A history has none from before the restore that
-  /// began it, so the others are searched too. The caller must compare the result with the log.
+  /// Returns the last checkpoint at or before a batch. A history has none from before the restore
+  /// that began it, so the others are searched too. The caller must compare the result with the
+  /// log.
   package func checkpoint(of history: BucketHistory, through index: LogIndex) throws(BucketError)
     -> SignedNote?
   {
@@ -86,7 +87,7 @@ package final class AttachedBackups: Sendable {
     return first
   }
 
-  /// Replaces the objects that were found to be damaged by others with the same batches, or else
+  /// Replaces the objects that were found to be corrupted by others with the same batches, or else
   /// goes back to an upload that does not need them. Returns nil if neither is possible.
   package func avoidDamage() throws(BucketError) -> BucketHistory? {
     guard let (url, backup) = backups.withLock({ $0.first }) else { return nil }
@@ -100,7 +101,7 @@ package final class AttachedBackups: Sendable {
     return history
   }
 
-  /// Whether a file has all bytes of a backup's segment.
+  /// Returns whether a file has all bytes of a backup's segment.
   package func isCopy(_ copy: String, of path: String) -> Bool {
     guard let (backup, rest) = find(path), let id = rest.last.flatMap({ SegmentID(fileName: $0) }),
       let pieces = backup.pieces[id], let file = try? PosixFileSystem().open(copy, .read),
@@ -145,7 +146,7 @@ package final class AttachedBackups: Sendable {
     }
   }
 
-  /// The backup that has a path, and the rest of the path.
+  /// Returns the backup that has a path, and the rest of the path.
   private func find(_ path: String) -> (backup: Backup, rest: [String])? {
     let parts = BucketURL.parts(of: path.utf8)
     return backups.withLock { backups in
@@ -200,7 +201,7 @@ package final class AttachedBackups: Sendable {
         try sink(bytes, start)
       }
     } check: { copy throws(FileError) in
-      // The search that has cut a piece has checked its whole object.
+      // A piece is only shortened after its whole object has been checked.
       for piece in pieces where !piece.isCut {
         guard try Self.has(piece, in: copy) else {
           throw failure(folder.change(of: piece.object), piece)

@@ -8,10 +8,10 @@ import SegmentLog
 /// Keeps a cluster's backup in a bucket up to date. It finds the history that the log continues, or
 /// begins one. Its only state is what it has read from the bucket.
 package final class BucketBackup {
-  /// After the first time it asks whether the store still lists what was added meanwhile. After the
-  /// second it begins anew, as at its start.
+  /// The first interval is between checks that the store still lists recent uploads. The second is
+  /// between full rereads of the bucket's state.
   private static let intervals = (look: Duration.seconds(60), start: Duration.seconds(3600))
-  /// While nothing is new, it asks so often whether a fork has written to its history.
+  /// How often an idle uploader checks whether a forked cluster has written to its history.
   private static let forkInterval: Duration = .seconds(10)
 
   /// Another writer has added a manifest that is not known to be of this log.
@@ -19,12 +19,12 @@ package final class BucketBackup {
 
   private struct Known {
     var history: BucketHistory
-    /// The history at the last look.
+    /// The history as it was at the last check.
     var seen: (history: BucketHistory, time: ContinuousClock.Instant)
     let start = ContinuousClock.now
-    /// When readers were last known to find it.
+    /// When the uploader last confirmed that readers find this history.
     var found: ContinuousClock.Instant = .now
-    /// An object of its log that is in cold storage.
+    /// An object of the log that is in cold storage, if there is one.
     var cold: StoredObject?
   }
 
@@ -39,9 +39,9 @@ package final class BucketBackup {
   /// The last event in the bucket.
   package var lastSequence: UInt64? { known?.history.newest?.checkpoint.lastSequence.rawValue }
 
-  /// `trusted`: whose signatures count; nil for what the nodes say. `checksAll`: the first run
-  /// reads and repairs what the bucket has. `allowsNewLedger`: it may begin another ledger's
-  /// history.
+  /// Creates an uploader. `trusted` is the trust policy, or nil to use the nodes' own. With
+  /// `checksAll`, the first run reads and repairs the whole bucket. With `allowsNewLedger`, it may
+  /// start the history of another ledger.
   package init(
     _ prefix: BucketURL, _ client: BucketClient, trusted: String?, checksAll: Bool,
     allowsNewLedger: Bool
@@ -50,8 +50,8 @@ package final class BucketBackup {
     (self.trusted, self.checksAll) = (trusted, checksAll)
   }
 
-  /// Adds all that was acknowledged before this call, and puts the node that has served it first.
-  /// Without a majority it saves what was signed before, and throws.
+  /// Uploads everything that was acknowledged before this call, and moves the node that served it
+  /// to the front. Without a majority, it uploads what was already signed and then throws.
   package func run(from sources: inout [BackupSource]) async throws -> BucketHistory {
     let history: BucketHistory
     do {
@@ -87,7 +87,7 @@ package final class BucketBackup {
         "the store does not list the new manifest, or another log writes to \(prefix)."
       )
     } catch let error as BucketError {
-      // A store that has failed may come back with less.
+      // A store that has failed may have lost objects when it returns.
       known = nil
       throw error
     } catch let error as FileError {
@@ -122,7 +122,8 @@ package final class BucketBackup {
         damage = damage ?? error
       }
     }
-    // After the manifests, so that those of another writer cannot be ahead of it.
+    // Fetch the checkpoint after the manifests, so that another writer's manifests cannot be ahead
+    // of it.
     let end = try await SignedEnd(from: sources[0], trusted: trusted, isCurrent: isCurrent)
     for history in histories where history.damage == nil {
       if let added = try await add(to: history, end, sources) { return added }
@@ -158,7 +159,7 @@ package final class BucketBackup {
       throw SourceLost.unsound("its first segment is damaged.")
     }
     let stored: Set<Digest256> = try folder.ledgers()
-    // If the bucket has lost its beginning, the signers must tell.
+    // If the bucket has lost the log's beginning, compare the signers instead.
     let isSigned: Bool =
       histories.isEmpty || histories.contains { end.rejection(by: $0.policy) == nil }
     guard !stored.contains(own), !stored.isEmpty || !isSigned else { return }
@@ -168,7 +169,7 @@ package final class BucketBackup {
         + " is meant, give it another prefix, or say --new-ledger.")
   }
 
-  /// Nil if the log does not continue the history.
+  /// Extends a history, or returns nil if the log does not continue it.
   private func add(to history: BucketHistory, _ end: SignedEnd, _ sources: [BackupSource])
     async throws -> BucketHistory?
   {
@@ -177,8 +178,8 @@ package final class BucketBackup {
       throw SourceLost.unreachable("it belongs to another cluster now")
     }
     var increment = BucketIncrement(sources: sources, end: end, history: history)
-    // Before an upload, so that it hides no fork's manifests, and after it, for a fork's at the
-    // same moment.
+    // Check for a fork's manifests before the upload, which would hide them, and after it, in case
+    // they were written concurrently.
     let isNew: Bool = end.checkpoint.index > history.newest?.checkpoint.index ?? .zero
     if let found = known?.found, isNew || found + Self.forkInterval < .now {
       guard try await increment.isFoundByReaders() else { throw OtherWriterError() }
@@ -215,8 +216,8 @@ package final class BucketBackup {
     }
   }
 
-  /// The sealed segments of a history that the node's log has too. A segment's header has the hash
-  /// of all batches before it.
+  /// Returns the sealed segments of a history that the node's log has too. A segment's header has
+  /// the hash of all batches before it.
   private func sharedSegments(of history: BucketHistory?, with source: BackupSource) async throws
     -> [LogPiece]
   {

@@ -4,9 +4,9 @@ import HybridTime
 package import LedgerRecords
 import SegmentLog
 
-/// Which of a ledger's histories a URL without a history means.
+/// Chooses among a ledger's histories when a URL does not name one.
 extension BucketHistory {
-  /// The restore marks in its log, as its newest checkpoint states them.
+  /// The restore marks in the history's log, as its newest checkpoint states them.
   package var marks: RestoreLineage {
     RestoreLineage(among: newest?.checkpoint.otherLines ?? []) ?? RestoreLineage()
   }
@@ -19,8 +19,9 @@ extension BucketHistory {
       + (marks.count > 0 ? " with \(marks.words)" : "")
   }
 
-  /// The history that no restore has abandoned. Of several, one must contain the others. Times play
-  /// no part, because an abandoned site that is switched on again writes the latest events.
+  /// Returns the history that no restore has abandoned. Of several, one must contain the others.
+  /// Times play no part, because an abandoned site that is switched on again writes the latest
+  /// events.
   static func live(among histories: [BucketHistory], advice: String) throws(BucketError)
     -> BucketHistory
   {
@@ -37,7 +38,7 @@ extension BucketHistory {
     return longest
   }
 
-  /// Whether its log begins with all events of another history.
+  /// Returns whether the history's log begins with all events of another history.
   private func contains(_ other: BucketHistory) throws(BucketError) -> Bool {
     guard let theirs = other.newest?.checkpoint, theirs.root != newest?.checkpoint.root else {
       return true

@@ -4,8 +4,8 @@ import HostFiles
 import SegmentLog
 
 extension BucketHistory {
-  /// What a URL has: a prefix of backups, a cluster's folder, a history or one manifest. A history
-  /// without any intact manifest is an error in the list.
+  /// Returns all histories under a URL, which may name a prefix, a cluster's folder, a history or a
+  /// manifest. A history without an intact manifest appears as an error.
   package static func all(at url: BucketURL, patience: Duration, salvages: Bool) throws(BucketError)
     -> [Result<
       BucketHistory, BucketError
@@ -46,8 +46,8 @@ extension BucketHistory {
     return found
   }
 
-  /// The history at a URL, the others there, and why further ones cannot be read. Several must be
-  /// of one ledger.
+  /// Returns the history at a URL, the others there, and why further ones cannot be read. Several
+  /// must be of one ledger.
   static func one(at url: BucketURL, patience: Duration, salvages: Bool) throws(BucketError) -> (
     history: BucketHistory, others: [BucketHistory], unreadable: [BucketError]
   ) {

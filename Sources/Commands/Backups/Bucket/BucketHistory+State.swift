@@ -6,8 +6,8 @@ package import Trust
 extension BucketHistory {
   private var stateStem: String { "state/\(ClusterFolder.name(ofHistory: number))/" }
 
-  /// The lists of the complete states, the newest first, each with the batch of its snapshot and
-  /// the log's time at its upload.
+  /// Returns the lists of the complete states, the newest first, each with the batch of its
+  /// snapshot and the log's time at its upload.
   package func states() throws(BucketError) -> [(
     list: StoredObject, index: LogIndex, seconds: Int64
   )] {
@@ -39,7 +39,8 @@ extension BucketHistory {
 }
 
 extension ClusterFolder {
-  /// The checked content of a list or a part. If that is damaged, a repair may have stored a copy.
+  /// Returns the checked content of a list or a part. If that is corrupted, a repair may have
+  /// stored a copy.
   package func stateContent(of object: StoredObject) throws(BucketError) -> [UInt8] {
     precondition(StateList.byteCountMax <= BucketManifest.byteCountMax)
     do { return try content(of: object) } catch {
@@ -49,12 +50,12 @@ extension ClusterFolder {
     }
   }
 
-  /// Whether a list or a part, or a copy of it, is intact.
+  /// Returns whether a list or a part, or a copy of it, is intact.
   package func hasStateContent(of object: StoredObject) throws(BucketError) -> Bool {
     try unlessDamaged { () throws(BucketError) in try stateContent(of: object) } != nil
   }
 
-  /// The list in an object; nil if it is damaged or of another version.
+  /// Returns the list in an object, or nil if it is corrupted or of another version.
   package func stateList(in object: StoredObject) throws(BucketError) -> StateList? {
     try unlessDamaged { () throws(BucketError) in try stateContent(of: object) }
       .flatMap { try? StateList(parsing: $0) }

@@ -10,9 +10,10 @@ package import SegmentLog
 package struct BucketHistory: Sendable {
   private typealias Link = (object: StoredObject, manifest: BucketManifest)
 
-  /// More than the bits of a manifest's number.
+  /// The maximum length of a chain of base manifests, which exceeds the number of bits in a
+  /// manifest's number.
   private static let chainCountMax = 64
-  /// So many damaged manifests are passed over.
+  /// The maximum number of corrupted manifests that are skipped.
   private static let skippedCountMax = 64
 
   package let folder: ClusterFolder
@@ -20,20 +21,20 @@ package struct BucketHistory: Sendable {
   package let number: Int
   /// The objects of the log, in its order. Invariant: without gaps.
   package private(set) var pieces: [LogPiece] = []
-  /// The trust policy as text; empty before the first manifest.
+  /// The trust policy as text, or empty before the first manifest.
   package private(set) var policy = ""
-  /// The signed changes of members as text.
+  /// The signed membership changes as text.
   package private(set) var succession: String?
-  /// Why a newer manifest, or its log, cannot be read; nil if there is none.
+  /// Why a newer manifest, or its log, cannot be read, or nil if there is none.
   package private(set) var damage: BucketError?
-  /// The damaged objects without which it has been read.
+  /// The corrupted objects without which the history has been read.
   package private(set) var losses: [BucketError] = []
   /// Whether the manifests name an object that ``pieces`` no longer has.
   package private(set) var isRepaired = false
   /// The newest manifest and its bases, the oldest first.
   private var chain: [Link] = []
 
-  /// A history without a manifest, which begins with these sealed segments.
+  /// Creates a history without a manifest, which begins with these sealed segments.
   package init(_ number: Int, in folder: ClusterFolder, sharing pieces: [LogPiece] = []) {
     (self.folder, self.number, self.pieces) = (folder, number, pieces)
   }
@@ -41,15 +42,15 @@ package struct BucketHistory: Sendable {
   /// The newest manifest.
   package var newest: BucketManifest? { chain.last?.manifest }
 
-  /// The name by which commands read it.
+  /// The name by which commands read the history.
   package var url: BucketURL { folder.url.appending(ClusterFolder.name(ofHistory: number)) }
 
-  /// The name by which commands read it as it is now.
+  /// The name by which commands read the history as it is now.
   package var fixedURL: BucketURL { chain.last.map { folder.url.appending($0.object.key) } ?? url }
 
   // MARK: Reading
 
-  /// Reads the newest manifest whose bases are intact. Nil if there is no manifest at all.
+  /// Reads the newest manifest whose bases are intact. Returns nil if there is no manifest at all.
   /// With `salvages`, only that manifest and the log's objects are needed. Such a history is for
   /// reading only.
   package static func newest(_ number: Int, in folder: ClusterFolder, salvages: Bool = false)
@@ -66,7 +67,7 @@ package struct BucketHistory: Sendable {
         return history
       } catch {
         guard case .damaged = error else { throw error }
-        // All manifests between the two have the damaged one among their bases.
+        // All manifests between the two have the corrupted one among their bases.
         (start, damage) = (max(reached.key, object.key), damage ?? error)
       }
     }
@@ -74,7 +75,7 @@ package struct BucketHistory: Sendable {
     return nil
   }
 
-  /// Reads a manifest with its bases. `reached` ends as the last one that was asked for.
+  /// Reads a manifest and its bases. `reached` is set to the last one that was requested.
   mutating func read(_ reached: inout StoredObject, salvages: Bool = false) throws(BucketError) {
     let (object, newest) = (reached, try folder.manifest(reached))
     chain = [(object, newest)]
@@ -113,7 +114,7 @@ package struct BucketHistory: Sendable {
     }
   }
 
-  /// Looks for other objects with the batches of damaged ones, such as those of a second writer.
+  /// Looks for other objects with the batches of corrupted ones, such as those of a second writer.
   /// False if there are none.
   mutating func avoid(_ damaged: Set<StoredObject>) throws(BucketError) -> Bool {
     guard let place = pieces.lastIndex(where: { damaged.contains($0.object) }) else { return false }
@@ -130,8 +131,8 @@ package struct BucketHistory: Sendable {
     return true
   }
 
-  /// The history as of its last upload before a damaged segment was sealed. That upload has the
-  /// segment's batches in other objects. Nil if there is no such upload.
+  /// Returns the history as of its last upload before a corrupted segment was sealed. That upload
+  /// has the segment's batches in other objects. Returns nil if there is no such upload.
   func earlier(avoiding damaged: [StoredObject: BucketError]) throws(BucketError) -> BucketHistory?
   {
     guard let place = pieces.firstIndex(where: { damaged[$0.object] != nil }),
@@ -147,7 +148,7 @@ package struct BucketHistory: Sendable {
     return isRead == nil ? nil : history
   }
 
-  /// The checkpoint of the last intact manifest at or before a batch.
+  /// Returns the checkpoint of the last intact manifest at or before a batch.
   package func checkpoint(through index: LogIndex) throws(BucketError) -> SignedNote? {
     try manifest(through: index)?.manifest.note
   }
@@ -162,14 +163,14 @@ package struct BucketHistory: Sendable {
     return nil
   }
 
-  /// The checkpoint that a reader finds now. Another writer may have added it.
+  /// Returns the checkpoint that a reader finds now. Another writer may have added it.
   package func storedCheckpoint() throws(BucketError) -> LogCheckpoint? {
     guard let object = try folder.firstManifest(of: number) else { return nil }
     if object == chain.last?.object { return newest?.checkpoint }
     return try unlessDamaged { () throws(BucketError) in try folder.manifest(object).checkpoint }
   }
 
-  /// An object that continues the log beyond the newest manifest.
+  /// Returns an object that continues the log beyond the newest manifest.
   package func continuation() throws(BucketError) -> BucketURL? {
     guard let last = pieces.last else { return nil }
     let next: String = StoredObject.stem(of: last.segment, offset: last.range.upperBound)
@@ -180,7 +181,8 @@ package struct BucketHistory: Sendable {
     }
   }
 
-  /// The objects that a reader needs, without the pieces that an earlier state of it has.
+  /// Returns the objects that a reader needs, except for the pieces that an earlier state of the
+  /// history already has.
   package func objects(since earlier: BucketHistory? = nil) -> [StoredObject] {
     let known = Set((earlier?.chain ?? []).map(\.object))
     let new = chain.filter { !known.contains($0.object) }
@@ -192,7 +194,8 @@ package struct BucketHistory: Sendable {
 
   // MARK: Writing
 
-  /// The pieces that the last `count` manifests have added, if the next one is among them.
+  /// Returns the pieces that the last `count` manifests have added, counting the one that is about
+  /// to be written.
   package func pieces(ofLast count: Int) -> [LogPiece] {
     var recent: [LogPiece] = []
     let first = (newest?.number ?? 0) + 1 - count

@@ -10,8 +10,8 @@ import SegmentLog
 struct BucketIncrement {
   private typealias Link = FetchedPiece.Link
 
-  /// After so many manifests, their small pieces are stored once more as one. A reader of a segment
-  /// that grows slowly then needs some hundred objects, and not one for each second.
+  /// After these numbers of manifests, their small pieces are uploaded again as one object. Reading
+  /// a slowly growing segment then takes a few hundred objects instead of one per second.
   private static let mergedCounts = [4096, 64]
   private static let mergedByteCountMax = 4 << 20
 
@@ -45,8 +45,8 @@ struct BucketIncrement {
     return true
   }
 
-  /// Whether the bucket's newest manifest is this history's, or a later one of the same log. If a
-  /// fork has written it, readers do not find what is added here.
+  /// Returns whether the bucket's newest manifest is this history's, or a later one of the same
+  /// log. If a fork has written it, readers do not find what is added here.
   func isFoundByReaders() async throws -> Bool {
     guard let own = history.newest?.checkpoint, let last = history.pieces.last,
       let stored = try history.storedCheckpoint()
@@ -83,7 +83,7 @@ struct BucketIncrement {
     return true
   }
 
-  /// The segments up to the checkpoint, once all but the last are sealed.
+  /// Returns the segments up to the checkpoint, once all but the last are sealed.
   private func sealedSegments() async throws -> [BackupSource.Listed] {
     let deadline = ContinuousClock.now + sources[0].timeout
     while true {
@@ -94,7 +94,7 @@ struct BucketIncrement {
     }
   }
 
-  /// Without a successor, the segment is cut after the checkpoint.
+  /// Downloads a segment. The last one, which has no successor, is truncated after the checkpoint.
   private func fetch(_ segment: BackupSource.Listed, successor: SegmentID?, marking: LogIndex?)
     async throws -> FetchedPiece
   {

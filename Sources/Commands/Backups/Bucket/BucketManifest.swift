@@ -10,7 +10,7 @@ package struct BucketManifest: Equatable, Sendable {
   /// Enough for 500,000 segments.
   static let byteCountMax = 64 << 20
 
-  /// Why bytes are no manifest.
+  /// Why a manifest cannot be parsed.
   package enum Problem: Error {
     case malformed, newerVersion
   }
@@ -18,34 +18,34 @@ package struct BucketManifest: Equatable, Sendable {
   /// Counts the manifests of a history from 1.
   package let number: Int
   package let note: SignedNote
-  /// What the note says.
+  /// The checkpoint, decoded from the signed note.
   package let checkpoint: LogCheckpoint
-  /// The greatest corrected time of the checkpoint's batch, nanoseconds since 1970.
+  /// The greatest corrected time of the checkpoint's batch, in nanoseconds since 1970.
   package let timeNanoseconds: Int64
   let policy: StoredObject
   let succession: StoredObject?
   /// The manifest with the number before.
   let previous: StoredObject?
-  /// The manifest whose log the pieces continue; nil if they are the whole log.
+  /// The manifest whose log the pieces continue, or nil if they are the whole log.
   let base: StoredObject?
-  /// In the order of the log.
+  /// The objects with the log's bytes, in the order of the log.
   let pieces: [LogPiece]
-  /// So many of the last pieces may be in no earlier manifest.
+  /// The number of trailing pieces that no earlier manifest may list.
   let newCount: Int
 
-  /// The part of a key with which manifests sort from the last batch to the first. No folder in it
-  /// has more than 1,000 entries, because some stores read a whole folder for a list.
+  /// Returns the part of a key with which manifests sort from the last batch to the first. No
+  /// folder in it has more than 1,000 entries, because some stores read a whole folder for a list.
   static func position(of index: LogIndex) -> String {
     let digits = Array(String(UInt64.max - index.rawValue).padded(to: 20))
     return [0..<11, 11..<14, 14..<17, 17..<20].map { String(digits[$0]) }.joined(separator: "/")
   }
 
-  /// Its stem in a history's folder.
+  /// The manifest's stem in a history's folder.
   var stem: String {
     "\(Self.position(of: checkpoint.index))-\(String(Int(UInt32.max) - number).padded(to: 10))"
   }
 
-  /// As JSON.
+  /// The manifest as JSON.
   package var bytes: [UInt8] {
     func key(_ object: StoredObject?) -> JSONDocument { object.map { .string($0.key) } ?? .null }
     let document: JSONDocument = [

@@ -2,9 +2,10 @@ package import Buckets
 package import Bytes
 import SegmentLog
 
-// What the log's hash chain shows without any manifest.
+// This file reconstructs a log from its objects by their hash chain, without a manifest.
 extension ClusterFolder {
-  /// The hash of the first batch in the bytes of a log's first segment. It names the ledger.
+  /// Returns the hash of the first batch in the bytes of a log's first segment. It names the
+  /// ledger.
   package static func ledger(beginningWith bytes: [UInt8]) -> Digest256? {
     guard bytes.count >= SegmentHeader.byteCount + BatchHeader.byteCount else { return nil }
     return try? BatchHeader.decode(at: SegmentHeader.byteCount, in: bytes.span.bytes).hash
@@ -15,12 +16,12 @@ extension ClusterFolder {
     return try unlessDamaged { () throws(BucketError) in try read(object, 0..<count) } ?? []
   }
 
-  /// The ledger that begins with an object; nil if that is damaged.
+  /// Returns the ledger that begins with an object, or nil if that is corrupted.
   func ledger(of first: StoredObject) throws(BucketError) -> Digest256? {
     Self.ledger(beginningWith: try beginning(of: first))
   }
 
-  /// The ledgers whose beginnings are here.
+  /// Returns the ledgers whose beginnings are here.
   package func ledgers() throws(BucketError) -> Set<Digest256> {
     let first: SegmentID = SegmentID(LogIndex(1))
     let sealed: [StoredObject] = try objects(startingWith: StoredObject.stem(of: first))
@@ -28,7 +29,7 @@ extension ClusterFolder {
     return Set(try (sealed + open).map(ledger).compactMap(\.self))
   }
 
-  /// The hash of the batch before a piece; nil if the piece is damaged.
+  /// Returns the hash of the batch before a piece, or nil if the piece is corrupted.
   func hash(before piece: LogPiece) throws(BucketError) -> Digest256? {
     let bytes: [UInt8] = try beginning(of: piece.object)
     guard bytes.count >= BatchHeader.byteCount else { return nil }
@@ -37,7 +38,7 @@ extension ClusterFolder {
       : try? BatchHeader.decode(at: 0, in: bytes.span.bytes).previousHash
   }
 
-  /// The index of a piece's first batch; nil if the piece is damaged.
+  /// Returns the index of a piece's first batch, or nil if the piece is corrupted.
   func firstIndex(of piece: LogPiece) throws(BucketError) -> LogIndex? {
     guard piece.range.lowerBound > 0 else { return piece.segment.firstIndex }
     let bytes: [UInt8] = try beginning(of: piece.object)
@@ -45,7 +46,7 @@ extension ClusterFolder {
     return try? BatchHeader.decode(at: 0, in: bytes.span.bytes).index
   }
 
-  /// The hash of a piece's last batch up to an index; nil if the piece is damaged.
+  /// Returns the hash of a piece's last batch up to an index, or nil if the piece is corrupted.
   func hash(after piece: LogPiece, through last: LogIndex = LogIndex(.max)) throws(BucketError)
     -> Digest256?
   {
@@ -71,9 +72,9 @@ extension ClusterFolder {
   }
 
   /// Finds the objects of a log from an offset in a segment backwards, where the last batch has
-  /// `hash`. Nil if there is a gap. A restore verifies them like any others.
+  /// `hash`. Returns nil if there is a gap. A restore verifies them like any others.
   ///
-  /// `known`: the pieces from the log's beginning on that need no search.
+  /// `known` is the pieces from the log's beginning on that need no search.
   func pieces(
     before end: (segment: SegmentID, offset: Int), hash: Digest256?, known: [LogPiece] = [],
     avoiding damaged: Set<StoredObject> = []

@@ -6,13 +6,13 @@ package import SegmentLog
 /// The objects of one cluster in a bucket. Each is checked against its key.
 package struct ClusterFolder: Sendable {
   private static let historyPrefix = "history-"
-  /// So many keys are tried for one content.
+  /// The maximum number of alternative keys that are tried for the same content.
   private static let copyCountMax: UInt8 = 16
 
   package let client: BucketClient
   package let url: BucketURL
 
-  /// The folder of a cluster below a prefix that a user has given.
+  /// Creates the folder of a cluster below a prefix that a user has given.
   package init(of cluster: ClusterID, in prefix: BucketURL, _ client: BucketClient)
     throws(BucketError)
   {
@@ -37,7 +37,7 @@ package struct ClusterFolder: Sendable {
     [UInt8](hexadecimal: name).flatMap(ClusterID.init(bytes:))?.description == name
   }
 
-  /// Which part of a URL names a history; nil if none does.
+  /// Which part of a URL names a history, or nil if none does.
   static func placeOfHistory(in url: BucketURL) -> Int? {
     url.parts.indices.dropFirst().last {
       isName(url.parts[$0 - 1]) && history(named: url.parts[$0]) != nil
@@ -51,7 +51,7 @@ package struct ClusterFolder: Sendable {
       .flatMap { Self.name(ofHistory: $0) == name ? $0 : nil }
   }
 
-  /// The numbers of its histories, ascending.
+  /// Returns the numbers of the cluster's histories, in ascending order.
   package func historyNumbers() throws(BucketError) -> [Int] {
     try client.folders(in: url).compactMap(Self.history(named:)).sorted()
   }
@@ -85,12 +85,12 @@ package struct ClusterFolder: Sendable {
     guard hasher.finalize() == object.digest else { throw change(of: object) }
   }
 
-  /// Whether an object is there and unchanged.
+  /// Returns whether an object is there and unchanged.
   package func isIntact(_ object: StoredObject) throws(BucketError) -> Bool {
     try unlessDamaged { () throws(BucketError) in try check(object) } != nil
   }
 
-  /// The checked content of a manifest, a policy or a succession.
+  /// Returns the checked content of a manifest, a policy or a succession.
   func content(of object: StoredObject) throws(BucketError) -> [UInt8] {
     guard object.byteCount <= BucketManifest.byteCountMax else {
       throw damage(of: object, "the object is too long for its kind")
@@ -122,7 +122,7 @@ package struct ClusterFolder: Sendable {
     throw .refused("the store keeps other bytes than it gets for \(url.appending(object.key)).")
   }
 
-  /// Like ``store(_:stem:meter:)``.
+  /// Stores content in the same way as ``store(_:stem:meter:)``.
   package func store(_ bytes: [UInt8], stem: String) throws(BucketError) -> StoredObject {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 16)
     memory.copyBytes(from: bytes)
@@ -143,7 +143,7 @@ package struct ClusterFolder: Sendable {
   }
 
   /// The manifests of a history from the newest to the oldest, a page at a time while `body`
-  /// returns true. `start`: a key in this folder after which they begin.
+  /// returns true. `start` is a key in this folder after which they begin.
   func listManifests(
     of history: Int, after start: String? = nil, pageCount: Int,
     _ body: ([StoredObject]) throws(BucketError) -> Bool
@@ -162,7 +162,7 @@ package struct ClusterFolder: Sendable {
     }
   }
 
-  /// The objects whose keys begin so, and that have the length which their keys state.
+  /// Lists the objects with a key prefix whose length matches the one in their key.
   func objects(startingWith start: String, after key: String? = nil) throws(BucketError)
     -> [StoredObject]
   {
@@ -183,8 +183,8 @@ package struct ClusterFolder: Sendable {
       key: String(decoding: listed.key.utf8.dropFirst(url.prefix.utf8.count), as: UTF8.self))
   }
 
-  /// Those of some objects that the store does not list with their length, and one that it cannot
-  /// read because it is in cold storage. A request covers up to 1,000 adjacent keys.
+  /// Returns the given objects that the store does not list with the right length, and one that is
+  /// in cold storage. Each request covers up to 1,000 adjacent keys.
   package func survey(_ objects: some Sequence<StoredObject>) throws(BucketError)
     -> (missing: Set<StoredObject>, cold: StoredObject?)
   {
@@ -204,7 +204,7 @@ package struct ClusterFolder: Sendable {
       missing.formUnion(covered.filter { !found.contains($0) })
       left.removeFirst(covered.count)
     }
-    // A thawed object keeps its class.
+    // An object that was restored from cold storage keeps its storage class.
     for one in cold where !missing.contains(one) {
       if try unlessDamaged({ () throws(BucketError) in try read(one, 0..<1) }) == nil {
         return (missing, one)
@@ -213,7 +213,7 @@ package struct ClusterFolder: Sendable {
     return (missing, nil)
   }
 
-  /// The newest manifest of a history, or the next one after a key.
+  /// Returns the newest manifest of a history, or the next one after a key.
   func firstManifest(of history: Int, after start: String? = nil) throws(BucketError)
     -> StoredObject?
   {

@@ -4,27 +4,29 @@ package import SegmentLog
 
 /// An object of a backup. Its key, below the cluster's folder, is `STEM-BYTES-SHA256`.
 package struct StoredObject: Hashable, Sendable {
-  /// No segment is longer, with its footer.
+  /// The maximum size of an object, which exceeds that of any segment with its footer.
   static let byteCountMax = 2 << 30
 
-  /// What it is: see `Formats.md`, "A backup in a bucket".
+  /// The part of the key that says what the object contains; see "A backup in a bucket" in
+  /// `Formats.md`.
   package let stem: String
-  /// Its length; not zero.
+  /// The object's length, which is never zero.
   package let byteCount: Int
   /// The SHA-256 of its content.
   package let digest: Digest256
-  /// Above 0 if the usual key has other bytes. The key then ends with a dot and this number.
+  /// The number of this copy, which is above 0 if the usual key holds wrong bytes. The key then
+  /// ends with a dot and this number.
   var copy: UInt8 = 0
 
-  /// Its key.
+  /// The object's key.
   package var key: String {
     "\(stem)-\(byteCount)-\(digest.hexadecimal)" + (copy > 0 ? ".\(copy)" : "")
   }
 
-  /// The stem of a sealed segment.
+  /// Returns the stem of a sealed segment.
   package static func stem(of segment: SegmentID) -> String { "segments/" + digits(segment) }
 
-  /// The stem of bytes of a segment that is not sealed.
+  /// Returns the stem of bytes of a segment that is not sealed.
   package static func stem(of segment: SegmentID, offset: Int) -> String {
     folder(of: segment) + String(offset).padded(to: 10)
   }
@@ -37,7 +39,7 @@ package struct StoredObject: Hashable, Sendable {
 }
 
 extension StoredObject {
-  /// Nil for any other key, also for one that could lead out of the folder.
+  /// Parses an object's key. Returns nil if it has another form, or could lead out of the folder.
   package init?(key: String) {
     let words = key.split(separator: "-", omittingEmptySubsequences: false)
     let end = words.last?.split(separator: ".") ?? []
@@ -59,10 +61,10 @@ extension StoredObject {
 package struct LogPiece: Hashable, Sendable {
   package let object: StoredObject
   package let segment: SegmentID
-  /// Where its bytes are in the file.
+  /// Where the piece's bytes are in the file.
   package private(set) var range: Range<Int>
 
-  /// Nil if the object is something else.
+  /// Returns nil if the object does not contain part of a segment.
   package init?(_ object: StoredObject) {
     let parts = BucketURL.parts(of: object.stem.utf8)
     guard parts.count > 1, let index = UInt64(parts[1]),
@@ -76,7 +78,7 @@ package struct LogPiece: Hashable, Sendable {
     }
   }
 
-  /// Its bytes up to an offset in the file; nil if that is not inside it.
+  /// Returns the piece's bytes up to an offset in the file, or nil if that is not inside it.
   func cut(at end: Int) -> LogPiece? {
     guard range.dropFirst().contains(end) else { return nil }
     var shorter: LogPiece = self
@@ -86,7 +88,7 @@ package struct LogPiece: Hashable, Sendable {
 
   var isCut: Bool { range.count < object.byteCount }
 
-  /// Whether it is the whole file of a sealed segment.
+  /// Whether the piece is the whole file of a sealed segment.
   package var isSealed: Bool { object.stem == StoredObject.stem(of: segment) }
 }
 
@@ -104,7 +106,7 @@ extension [LogPiece] {
 }
 
 extension String {
-  /// With zeros before it.
+  /// Formats a number with leading zeros.
   func padded(to length: Int) -> String {
     String(repeating: "0", count: Swift.max(0, length - utf8.count)) + self
   }

@@ -18,14 +18,14 @@ struct BackupCopy<Files: LogFileSystem> {
   /// Whether a file of an interrupted restore has all bytes of the backup's file.
   var isCopy: (_ target: String, _ source: String) -> Bool = { _, _ in false }
 
-  /// Nil if the whole log is to be replayed.
+  /// The saved state to use, or nil to replay the whole log.
   var state: (any SavedState)?
   private(set) var stateUse: StateUse?
   /// The list of the state whose files were copied.
   private var copiedState: StateList?
   /// Gets a warning before the work that it announces.
   var warn: (String) -> Void = { _ in }
-  /// For the end of the backup; after ``until(_:)``, for the end of the copy.
+  /// The signed evidence for the end of the backup, or after ``until(_:)`` for the end of the copy.
   private(set) var evidence: BackupEvidence
 
   private var log: String { "\(partial)/\(BackupLayout.logName)" }
@@ -34,8 +34,8 @@ struct BackupCopy<Files: LogFileSystem> {
     names.contains(BackupLayout.successionName) ? "\(backup)/\(BackupLayout.successionName)" : nil
   }
 
-  /// `isWhole`: a directory's files must all match its list. A bucket has no list: it checks a
-  /// segment when that is mapped.
+  /// `isWhole` means that a directory's files must all match its list. A bucket has no list: it
+  /// checks a segment when that is mapped.
   init(
     of backup: String, isBucket: Bool, isWhole: Bool, to partial: String, policyPath: String?,
     _ files: Files, _ meter: ProgressMeter
@@ -98,7 +98,7 @@ struct BackupCopy<Files: LogFileSystem> {
     return damage
   }
 
-  /// Adds to a copy that has failed, in ever smaller steps, what lies before the damage.
+  /// After a failed copy, saves the bytes before the corruption by reading ever smaller chunks.
   private func copyBeginning(of source: String, to target: String) throws(FileError) {
     guard let file = try? files.open(source, .read) else { return }
     let copy = try files.open(target, .update)
@@ -113,14 +113,15 @@ struct BackupCopy<Files: LogFileSystem> {
     try copy.sync()
   }
 
-  /// Copies and verifies all.
+  /// Copies and verifies the whole backup.
   mutating func whole() throws(BackupProblem) -> LogVerification {
     try copyState()
     _ = try backing { () throws(FileError) in try copy(allowsDamage: false) }
     return try finish(at: checkpointPath)
   }
 
-  /// Copies all, lists what is after the stop, cuts that off, and verifies the rest.
+  /// Copies the whole backup, lists the operations after the stop, truncates the log there, and
+  /// verifies it.
   mutating func until(_ stop: RestoreStop) throws(BackupProblem) -> (LogVerification, LeftOut?) {
     let unread = try backing { () throws(FileError) in try copy(allowsDamage: true) }
       .map { AuditError.file($0).description }
@@ -147,7 +148,8 @@ struct BackupCopy<Files: LogFileSystem> {
       of: copied, after: last.index, end: end.checkpoint.index, unread: stop.damage ?? unread,
       to: "\(partial)/\(LeftOut.fileName)")
     if !stop.reopensPeriods { try leftOut.requireNoClosing() }
-    // A policy of later members does not know the signers. The backup's end then proves the stop.
+    // A newer trust policy does not know this checkpoint's signers. The backup's last checkpoint
+    // then proves it through the hash chain.
     let isTrusted =
       evidence.end?.rejection != nil
       && (try? prove(checkpointPath, other: path))?.agrees(with: last) == true

@@ -5,13 +5,13 @@ import LedgerRecords
 import SegmentLog
 import Trust
 
-/// What a backup's checkpoint and signed changes of members show without its log. A restore checks
+/// What a backup's checkpoint and signed membership changes show without its log. A restore checks
 /// its options against them first, because the log may take hours to download and replay.
 struct BackupEvidence {
-  /// Nil if the checkpoint cannot be read. The verification of the log then says why.
+  /// The backup's last checkpoint, or nil if it cannot be read. Verifying the log then reports why.
   let end: FoundCheckpoint?
   let trust: MemberTrust?
-  /// Ascending. Only those that `trust` has are verified.
+  /// The signed membership changes, oldest first. Only those in `trust` are verified.
   let steps: [SuccessionStep]
 
   init(checkpoint: String, succession: String?, policy: String, in files: some LogFileSystem)
@@ -29,13 +29,14 @@ struct BackupEvidence {
     steps = signed.steps.sorted { $0.members.sequence < $1.members.sequence }
   }
 
-  /// The lists of members of which one applies where a restore ends. Empty if they are not known.
+  /// Returns the lists of members of which one applies where a restore ends. Empty if they are not
+  /// known.
   func possibleMembers(at stop: RestoreStop?) -> [[ClusterMember]] {
     steps.filter { stop?.mayInclude($0) ?? ($0.members == end?.checkpoint.members) }
       .map(\.change.members)
   }
 
-  /// The signed changes of members that a node needs whose log ends at the checkpoint, so that
+  /// The signed membership changes that a node needs whose log ends at the checkpoint, so that
   /// earlier trust policies lead to its later checkpoints.
   var stepsToKeep: [SuccessionStep] {
     guard let end = end?.checkpoint, let trust else { return [] }

@@ -5,20 +5,20 @@ package import SegmentLog
 
 /// A complete backup that a new one continues.
 package struct EarlierBackup: Sendable {
-  /// Its directory.
+  /// The backup's directory.
   package let path: String
-  /// Where it ends.
+  /// Where the backup ends.
   package let checkpoint: LogCheckpoint
-  /// The digests of its sealed segments, as its list has them.
+  /// The digests of the backup's sealed segments, as its list has them.
   package private(set) var sealed: [SegmentID: Digest256]
-  /// The segments that it has or lists.
+  /// The segments that the backup has or lists.
   package let segments: Set<SegmentID>
-  /// Its last segment, which is copied again.
+  /// The backup's last segment, which is copied again.
   package let last: SegmentID
 
   var checkpointPath: String { "\(path)/\(BackupLayout.checkpointName)" }
 
-  /// Reads the list and the checkpoint of a backup. A list that is missing or damaged proves no
+  /// Reads the list and the checkpoint of a backup. A list that is missing or corrupted proves no
   /// segment.
   package init(_ path: String, in files: some LogFileSystem) throws(BackupProblem) {
     self.path = path
@@ -41,8 +41,8 @@ package struct EarlierBackup: Sendable {
     }
   }
 
-  /// The checkpoints that a backup has kept of its earlier runs, ascending. A damaged one is left
-  /// out.
+  /// Returns the checkpoints that a backup has kept of its earlier runs, in ascending order. A
+  /// corrupted one is omitted.
   package static func checkpoints(of path: String, in files: some LogFileSystem)
     throws(BackupProblem) -> [FoundCheckpoint]
   {

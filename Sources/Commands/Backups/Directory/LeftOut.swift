@@ -12,7 +12,7 @@ package struct LeftOut: Sendable {
   /// An applied closing.
   package struct Closing: Sendable {
     package let id: String
-    /// The last day that it has closed.
+    /// The last day that the closing has closed.
     package let through: String
   }
 
@@ -20,14 +20,14 @@ package struct LeftOut: Sendable {
   package static let fileName = "left-out.jsonl"
   private static let firstIDCountMax = 20
 
-  /// Number of operations, without repetitions of an id.
+  /// The number of operations, without repetitions of an id.
   package private(set) var operationCount = 0
-  /// Number of those that were applied.
+  /// The number of omitted operations that were applied.
   package private(set) var appliedCount = 0
-  /// The first of their ids.
+  /// The ids of the first omitted operations.
   package private(set) var firstIDs: [String] = []
   package private(set) var closings: [Closing] = []
-  /// Why the list may lack the end of the backup; nil if it is complete.
+  /// Why the list may lack the end of the backup, or nil if it is complete.
   package private(set) var unread: String?
 
   /// Replays a log, and writes the operations after batch `last` to `path`. The log should reach
@@ -93,7 +93,7 @@ package struct LeftOut: Sendable {
     json.endLine()
   }
 
-  /// Throws if a closing is left out, or may be.
+  /// Throws if a closing is omitted, or may be.
   func requireNoClosing() throws(BackupProblem) {
     guard unread != nil || !closings.isEmpty else { return }
     let named = closings.map { "through \($0.through) (\($0.id))" }.joined(separator: ", ")

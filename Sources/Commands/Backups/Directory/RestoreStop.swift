@@ -8,18 +8,18 @@ import Trust
 
 /// Where a restore is to end, before the end of its backup.
 package struct RestoreStop {
-  /// No event after it is restored.
+  /// The point after which no event is restored.
   package enum Limit: Sendable {
     case sequence(EventSequence)
-    /// A corrected time, nanoseconds since 1970.
+    /// A corrected time, in nanoseconds since 1970.
     case time(Int64)
   }
 
   private let limit: Limit
   private let search: ((LogIndex) throws -> SignedNote?)?
-  /// Whether closings may be left out.
+  /// Whether closings may be omitted.
   let reopensPeriods: Bool
-  /// Why the newest part of the backup cannot be found; nil if it can.
+  /// Why the newest part of the backup cannot be found, or nil if it can.
   let damage: String?
 
   /// `search` finds the last signed checkpoint at or before a batch. Without it, the checkpoints
@@ -33,7 +33,7 @@ package struct RestoreStop {
     )
   }
 
-  /// Whether a change of members is not after the limit.
+  /// Returns whether a membership change is not after the limit.
   func mayInclude(_ step: SuccessionStep) -> Bool {
     switch limit {
     case .sequence(let limit): step.members.sequence <= limit
@@ -41,8 +41,8 @@ package struct RestoreStop {
     }
   }
 
-  /// The checkpoint for the copy `log` of a backup that ends with `end`. `unread`: why the copy
-  /// lacks a part, if that is known.
+  /// Returns the checkpoint for the copy `log` of a backup that ends with `end`. `unread` says why
+  /// the copy lacks a part, if that is known.
   func checkpoint<Files: LogFileSystem>(
     in log: AgreedLog<Files>, of backup: String, end: FoundCheckpoint, unread: String?
   ) throws(BackupProblem) -> SignedNote {

@@ -11,9 +11,9 @@ package struct RestoredDirectory: Sendable {
   package let path: String
   /// The findings of the verification by replay.
   package let log: LogVerification
-  /// What the backup has beyond it; nil if it was restored whole.
+  /// What the backup has beyond it, or nil if it was restored whole.
   package let leftOut: LeftOut?
-  /// Nil if no saved state was wanted.
+  /// How the saved state was used, or nil if none was requested.
   package let stateUse: StateUse?
 
   /// Copies the backup at `backup` into a new data directory for the node with `number`. The
@@ -27,9 +27,10 @@ package struct RestoredDirectory: Sendable {
   /// - `keyPath`: the file with the node's private key, which a backup never contains. Without it
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
-  /// - `stop`: where the log is to end; nil for the backup's end.
+  /// - `stop`: where the log is to end. Returns nil for the backup's end.
   /// - `state`: used in place of a replay of the whole log, if it fits.
-  /// - `joiningSeed`: the random seed of the key of a new member; nil for a member of the log.
+  /// - `joiningSeed`: the random seed of the key of a new member. Returns nil for a member of the
+  ///   log.
   /// - `isCopy`: whether a file of an interrupted restore has all bytes of one of the backup.
   /// - `warn`: gets each warning as soon as its cause is known, and may get it again later.
   package init(
@@ -96,7 +97,7 @@ package struct RestoredDirectory: Sendable {
     if let warning = identity.warning(for: lists.last ?? []), stop == nil { warn(warning) }
   }
 
-  /// Writes the node's keys, and the signed changes of members that its signatures continue. A node
+  /// Writes the node's keys, and the signed membership changes that its signatures continue. A node
   /// without its keys begins a new succession.
   private static func writeEvidence<Files: LogFileSystem>(
     _ identity: RestoredIdentity, _ log: LogVerification, _ members: [ClusterMember]?,
@@ -124,7 +125,7 @@ package struct RestoredDirectory: Sendable {
     }
   }
 
-  /// `directoryID`: the one that the log names for the node; 0 if it names none.
+  /// `directoryID` is the one that the log names for the node, or 0 if it names none.
   private static func writeHardState(
     _ log: LogVerification, _ identity: RestoredIdentity, in directory: String,
     directoryID named: UInt64, newDirectoryID: UInt64, _ files: some LogFileSystem

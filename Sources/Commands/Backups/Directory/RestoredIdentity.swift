@@ -12,13 +12,14 @@ struct RestoredIdentity {
   let number: NodeID
   /// Whether the node is a new member.
   let joins: Bool
-  /// The content of its key file; nil if the node is to make a new key.
+  /// The content of the node's key file, or nil if the node is to make a new key.
   private(set) var keyFile: [UInt8]?
   /// The public keys in that file. The first one identifies the node.
   private var publicKeys: [[UInt8]] = []
   private let keyPath: String
 
-  /// `joiningSeed`: the random seed of the key of a new member; nil for a member of the log.
+  /// `joiningSeed` is the random seed of the key of a new member. Returns nil for a member of the
+  /// log.
   init(number: UInt16, keyPath: String?, joiningSeed: [UInt8]?, in files: some LogFileSystem)
     throws(BackupProblem)
   {
@@ -34,8 +35,8 @@ struct RestoredIdentity {
     keyFile = bytes
   }
 
-  /// Throws unless it fits one of these lists of members. `highest`: the highest number that the
-  /// log is known to have had.
+  /// Throws unless the node fits one of these lists of members. `highest` is the highest number
+  /// that the log is known to have had.
   func check(against lists: [[ClusterMember]], highest: NodeID) throws(BackupProblem) {
     guard !joins else {
       guard number > highest else { throw .numberTaken(highest: highest.rawValue) }
@@ -49,7 +50,8 @@ struct RestoredIdentity {
     try check(keys: named.map(\.publicKey))
   }
 
-  /// Throws unless it has one of these keys, by which a running cluster identifies the member.
+  /// Throws unless the node has one of these keys, by which a running cluster identifies the
+  /// member.
   func check(keys: [[UInt8]]) throws(BackupProblem) {
     guard let own = publicKeys.first, !keys.contains(where: { $0.isEmpty || $0 == own }) else {
       return
@@ -57,7 +59,7 @@ struct RestoredIdentity {
     throw .notTheKey(keyPath, number.rawValue)
   }
 
-  /// A warning if the key file lacks the key with which this member signs checkpoints.
+  /// Returns a warning if the key file lacks the key with which this member signs checkpoints.
   func warning(for members: [ClusterMember]) -> String? {
     guard let key = members.first(where: { $0.id == number })?.evidenceKey, !key.isEmpty,
       !publicKeys.isEmpty, !publicKeys.contains(key)

@@ -18,19 +18,20 @@ package struct BackupIncrement {
   private let lock: Int32
   let checksAll: Bool
 
-  /// A run hashes this fraction of the earlier bytes, so hourly runs hash all in a week.
+  /// Returns how many bytes of the earlier segments a run rehashes, so that hourly runs cover all
+  /// of them in a week.
   static func share(of byteCount: UInt64) -> UInt64 { max(byteCount / 168, 256 << 20) }
 
   /// What a run has found out about the earlier segments.
   struct Check {
-    /// Those that are missing, are not listed, or differ from the list.
+    /// The segments that are missing, are not listed, or differ from the list.
     var doubtful: [SegmentID] = []
     var unreadCount = 0
-    /// The end of this run's share.
+    /// The last segment that this run has rehashed.
     var last: SegmentID?
   }
 
-  /// Nil if there is no complete backup at `given`. The lock stays until the process ends.
+  /// Returns nil if there is no complete backup at `given`. The lock stays until the process ends.
   package init?(of given: String, checksAll: Bool) throws(CommandFailure) {
     self.checksAll = checksAll
     let marks = [BackupLayout.listName, BackupLayout.checkpointName]
@@ -64,7 +65,7 @@ package struct BackupIncrement {
     CommandFailure(.refused, "\(what): \(systemErrorText(errno)). The earlier backup stays.")
   }
 
-  /// Removes what an earlier try or run has left.
+  /// Removes what an earlier attempt or run has left.
   package func clear() {
     for path in [staging, staging + BackupLayout.partialSuffix] {
       try? FileManager.default.removeItem(atPath: path)

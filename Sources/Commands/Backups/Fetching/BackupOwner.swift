@@ -5,7 +5,7 @@ import HostFiles
 
 /// Keeps a backup with one user, because another one's next run could not replace its files.
 package enum BackupOwner {
-  /// Lets root go on as the owner of the backup, or of its place.
+  /// If the process runs as root, switches to the owner of the backup or of its parent directory.
   package static func become(of path: String) {
     var place = URL(filePath: path).absoluteURL.standardized
     var directory: String { place.path(percentEncoded: false) }

@@ -7,11 +7,11 @@ import SegmentLog
 
 /// Why a log could not be copied from a node.
 enum SourceLost: Error {
-  /// Another node may have the log.
+  /// The node is unreachable, but another one may have the log.
   case unreachable(String)
-  /// Its log is not the one that was signed, or that the backup has. Another node's may be.
+  /// The node's log differs from the signed one or from the backup's, but another node's may match.
   case unsound(String)
-  /// Another node cannot help.
+  /// The failure would be the same with any other node.
   case final(CommandFailure)
 }
 
@@ -37,8 +37,8 @@ package final class BackupSource {
     self.timeout = timeout
   }
 
-  /// A checkpoint that covers everything acknowledged before this call. Nodes sign about once a
-  /// second.
+  /// Returns a checkpoint that covers everything acknowledged before this call. Nodes sign about
+  /// once a second.
   func newest() async throws(SourceLost) -> (SignedNote, LogCheckpoint) {
     let status = try await get("/status?consistency=linearizable")
     guard let last = status.body?["last_sequence"]?.text.flatMap({ UInt64($0) }) else {
@@ -54,7 +54,7 @@ package final class BackupSource {
     throw .unreachable("no majority signed its log within the timeout")
   }
 
-  /// The newest checkpoint that the node has.
+  /// Returns the newest checkpoint that the node has.
   func checkpoint() async throws(SourceLost) -> (SignedNote, LogCheckpoint) {
     let answer = try await get("/v1/checkpoint")
     guard let note = try? SignedNote(parsing: answer.text),
@@ -65,7 +65,7 @@ package final class BackupSource {
 
   func policy() async throws(SourceLost) -> String { try await get("/v1/trust-policy").text }
 
-  /// The signed changes of members; nil if the node has none yet.
+  /// Returns the signed membership changes, or nil if the node has none yet.
   func succession() async throws(SourceLost) -> String? {
     let answer: Answer
     do throws(NoAnswer) {
@@ -116,12 +116,12 @@ package final class BackupSource {
     }
   }
 
-  /// Some bytes of a segment's file; none at its end.
+  /// Some bytes of a segment's file, or none at its end.
   func bytes(of id: SegmentID, from offset: Int) async throws(SourceLost) -> [UInt8] {
     try await get("/v1/log/\(id.fileName)?offset=\(offset)", reading: .bytes).bytes
   }
 
-  /// Warns that its copy of a segment is damaged, and asks the node to repair it.
+  /// Warns that the node's copy of a segment is corrupted, and asks the node to repair it.
   func reportDamage(of id: SegmentID) async {
     Terminal.complain("warning: \(name) has no intact copy of \(id.fileName). Check its disk.")
     _ = try? await client.send(
@@ -148,7 +148,8 @@ package final class BackupSource {
 }
 
 extension [BackupSource] {
-  /// The result of the first node with which `body` succeeds. It gets all, with that one first.
+  /// Tries `body` with each node until it succeeds. `body` receives all nodes, with the current one
+  /// first.
   func withFirstThatServes<Value>(_ body: ([BackupSource]) async throws -> Value) async throws
     -> Value
   {

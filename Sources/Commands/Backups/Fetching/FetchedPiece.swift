@@ -5,7 +5,7 @@ import SegmentLog
 
 /// Bytes of a segment from a node. Each batch is verified, and continues the one before it.
 struct FetchedPiece {
-  /// The last batch before some bytes.
+  /// Identifies the batch that precedes a range of bytes.
   struct Link: Equatable {
     var index = LogIndex.zero
     var hash = Digest256.zero
@@ -15,14 +15,14 @@ struct FetchedPiece {
   let offset: Int
   let isSealed: Bool
   private(set) var bytes = MappedBytes(UnsafeRawBufferPointer(start: nil, count: 0)) { _ in }
-  /// What the first batch continues, and the last batch.
+  /// The batch before this piece, and the piece's own last batch.
   private(set) var before: Link, last: Link
-  /// The greatest corrected time of the last batch, nanoseconds since 1970.
+  /// The greatest corrected time of the last batch, in nanoseconds since 1970.
   private(set) var timeNanoseconds: Int64 = 0
-  /// The batch at the index that was asked for; nil if it is not here.
+  /// The batch at the index that was asked for, or nil if it is not here.
   private(set) var marked: Link?
 
-  /// A sealed segment, with its footer. Nil if the node's copy is damaged.
+  /// Creates a sealed segment, with its footer. Returns nil if the node's copy is corrupted.
   init?(
     sealed listed: BackupSource.Listed, successor: SegmentID, marking mark: LogIndex?,
     from source: BackupSource
@@ -61,8 +61,8 @@ struct FetchedPiece {
     }
   }
 
-  /// The batches of a segment up to a checkpoint: all with the file's header, or those after a link
-  /// at an offset. Nil if the node's bytes there are others, or end earlier.
+  /// Creates the batches of a segment up to a checkpoint: all with the file's header, or those
+  /// after a link at an offset. Returns nil if the node's bytes there are others, or end earlier.
   init?(
     of segment: SegmentID, after start: (link: Link, offset: Int)?, through end: LogCheckpoint,
     marking mark: LogIndex?, from source: BackupSource
@@ -95,7 +95,7 @@ struct FetchedPiece {
     bytes = try file.mapped() ?? bytes
   }
 
-  /// The longest segment with its footer is shorter.
+  /// An upper limit on the size of a segment with its footer.
   private static let byteCountMax = 3 << 29
 
   /// Verifies the whole batches from `place` on. False if there is something else.
@@ -130,7 +130,7 @@ struct FetchedPiece {
     if header.index == mark { marked = last }
   }
 
-  /// The header with which a segment's file begins; nil if it is damaged.
+  /// Returns the header with which a segment's file begins, or nil if it is corrupted.
   static func header(_ bytes: [UInt8], of source: BackupSource) throws(CommandFailure)
     -> SegmentHeader?
   {

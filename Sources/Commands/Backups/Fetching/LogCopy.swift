@@ -12,9 +12,9 @@ package struct CopiedLog {
   package let checkpoint: LogCheckpoint
   package let segmentCount: Int
   package let byteCount: UInt64
-  /// Segments of an earlier backup whose bytes this run has not read.
+  /// The number of segments of an earlier backup whose bytes this run has not read.
   package let unreadCount: Int
-  /// Nil if no state was wanted.
+  /// The report on the saved state, or nil if none was requested.
   package let state: StateReport?
 }
 
@@ -31,7 +31,8 @@ package struct LogCopy {
   /// Whether the list of the earlier backup does not prove all its segments.
   private var needsReplay = false
 
-  /// Creates the backup at `path`. `policy`: whose signatures count; nil for what the nodes say.
+  /// Creates the backup at `path`. `policy` says whose signatures count. Returns nil for what the
+  /// nodes say.
   package static func make(
     _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?,
     withState: Bool
@@ -57,7 +58,8 @@ package struct LogCopy {
         backup: try BackupDirectory(making: increment?.staging ?? path, in: PosixFileSystem()),
         checkpoint: checkpoint, segments: segments, earlier: increment?.earlier)
       try increment?.link(into: copy.backup.partial)
-      // Before the log, whose copy may take longer than a node keeps this snapshot.
+      // Copy the state first, because copying the log may take longer than the node keeps this
+      // snapshot.
       let state: StateReport? = try await copy.copyState(
         under: withState ? MemberTrust(policy: policy, succession: succession) : nil,
         checksAll: increment?.checksAll ?? true)
@@ -85,7 +87,8 @@ package struct LogCopy {
     }
   }
 
-  /// Without `trust`, and after a failure, the backup keeps the state that the earlier one had.
+  /// Copies a node's state. Without `trust`, and after a failure, the backup keeps the state that
+  /// the earlier one had.
   private func copyState(under trust: MemberTrust?, checksAll: Bool) async throws -> StateReport? {
     let folder: StateFolder = StateFolder(inBackup: backup.partial)
     let old: StateFolder? = earlier.map { StateFolder(inBackup: $0.path) }

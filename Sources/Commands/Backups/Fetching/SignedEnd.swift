@@ -10,8 +10,8 @@ struct SignedEnd {
   let policy: String
   let succession: String?
 
-  /// `trusted`: whose signatures count; nil for what the node says. Unless `isCurrent`, it is the
-  /// last one that the node has, for which no majority is needed.
+  /// `trusted` says whose signatures count. Returns nil for what the node says. Unless `isCurrent`,
+  /// it is the last one that the node has, for which no majority is needed.
   init(from source: BackupSource, trusted: String?, isCurrent: Bool) async throws(SourceLost) {
     (note, checkpoint) =
       if isCurrent { try await source.newest() } else { try await source.checkpoint() }
@@ -23,7 +23,7 @@ struct SignedEnd {
     throw trusted == nil ? .unreachable(reason) : .unsound(reason)
   }
 
-  /// Why a policy does not lead to the signers; nil if it does.
+  /// Returns why a policy does not lead to the signers, or nil if it does.
   func rejection(by policy: String) -> EvidenceError? {
     do throws(EvidenceError) {
       _ = try MemberTrust(policy: policy, succession: succession).verify(note)
@@ -35,7 +35,7 @@ struct SignedEnd {
 }
 
 extension MemberTrust {
-  /// From the texts of a backup.
+  /// Parses the checkpoint and its evidence from a backup's files.
   init(policy: String, succession: String?) throws(EvidenceError) {
     let steps: [SuccessionStep]? = try succession.map { text throws(EvidenceError) in
       try SuccessionFile(parsing: text).steps

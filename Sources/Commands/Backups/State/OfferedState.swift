@@ -23,7 +23,7 @@ struct OfferedState {
   private let source: BackupSource
 
   /// Gives `save` the state of the first node with which that succeeds. The node `preferred` comes
-  /// first, because another node's files of ids all differ. Nil if no node has a snapshot.
+  /// first, because another node's files of ids all differ. Returns nil if no node has a snapshot.
   static func save(
     from sources: [BackupSource], preferring preferred: NodeID?, for end: LogCheckpoint,
     under trust: MemberTrust, _ save: (OfferedState) async throws -> Void
@@ -65,7 +65,7 @@ struct OfferedState {
     throw CommandFailure(hasFailed ? .refused : .unreachable, reasons.joined(separator: "; "))
   }
 
-  /// The checked bytes of a part of a file.
+  /// Returns the checked bytes of a part of a file.
   func bytes(of file: StateList.File, part: Int) async throws -> [UInt8] {
     Terminal.progress("copying \(file.name) from \(source.name)")
     let range: Range<Int> = file.range(ofPart: part)
@@ -97,8 +97,8 @@ extension BackupSource {
     return answer?.body?["code"]?.text != "state_unknown"
   }
 
-  /// A new list, for which the node checks the files that it has sent, and makes damaged ones
-  /// again. Nil if that does not end in time.
+  /// Returns a new list, for which the node checks the files that it has sent, and makes corrupted
+  /// ones again. Returns nil if that does not end in time.
   fileprivate func repairedStateList(through index: LogIndex) async -> StateList? {
     let deadline: ContinuousClock.Instant = .now + timeout
     repeat {
@@ -107,7 +107,7 @@ extension BackupSource {
     return nil
   }
 
-  /// Waits while the node hashes its files. Nil if it has no snapshot up to that batch.
+  /// Waits while the node hashes its files. Returns nil if it has no snapshot up to that batch.
   fileprivate func stateList(through index: LogIndex) async throws -> StateList? {
     while true {
       let answer: Answer
@@ -130,9 +130,9 @@ extension BackupSource {
   }
 }
 
-/// The end of `backup --with-state`. The log is saved in any case.
+/// The result of saving the state in `backup --with-state`. The log is saved in any case.
 package struct StateReport {
-  /// Nil if no node has a snapshot, and after a failure.
+  /// The list of the saved files, or nil if no node has a snapshot or saving has failed.
   package private(set) var list: StateList?
   package private(set) var failure: CommandFailure?
 

@@ -15,9 +15,9 @@ package enum RestoredState: SavedState {
   case directory(StateFolder)
   case bucket(BucketHistory)
 
-  /// So many of a bucket's states are tried, the newest first.
+  /// This many of a bucket's states are tried, the newest first.
   static let triedCountMax: Int = 3
-  /// So many files are copied at once, so that hashing goes on while one waits for the disk.
+  /// This many files are copied at once, so that hashing continues while one waits for the disk.
   private static let threadCount: Int = 4
 
   package func copy(to directory: String, for end: LogCheckpoint, under trust: MemberTrust) throws

@@ -15,7 +15,7 @@ package protocol SavedState {
 
 /// What a restore did with a ``SavedState``.
 package enum StateUse: Sendable {
-  /// The facts are those at the end of the log.
+  /// The saved state was used. The cluster facts are those at the end of the log.
   case used(StateList, ClusterFacts)
   /// The whole log was replayed, for this reason.
   case refused(String)

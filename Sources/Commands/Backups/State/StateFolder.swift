@@ -18,13 +18,13 @@ package struct StateFolder {
 
   private var listPath: String { path + "/list" }
 
-  /// The signed list of a backup's state.
+  /// Returns the signed list of a backup's state.
   package func list() throws -> StateList {
     guard FileStatus(listPath) != nil else { throw StateError("the backup has none") }
     return try StateList(parsing: files.content(listPath, byteCountMax: StateList.byteCountMax))
   }
 
-  /// Whether it has a file with these hashes.
+  /// Returns whether the folder has a file with these hashes.
   func has(_ file: StateList.File) -> Bool {
     file.isIntact(in: path, files) && (try? files.open("\(path)/\(file.path)", .read).sync()) != nil
   }
@@ -56,7 +56,7 @@ package struct StateFolder {
     for folder in Self.folders + ["."] { try files.syncDirectory("\(path)/\(folder)") }
   }
 
-  /// Replaces its files by hard links to those of an earlier backup, if that has a state.
+  /// Replaces the folder's files by hard links to those of an earlier backup, if that has a state.
   func share(_ earlier: StateFolder?) throws {
     files.removeTree(path)
     guard let earlier, let list = try? earlier.list() else { return }
@@ -68,8 +68,8 @@ package struct StateFolder {
     try sync()
   }
 
-  /// Copies the files that it lacks. Of those that its own list has and that look unchanged, it
-  /// hashes a random share as large as that of the segments.
+  /// Copies the missing files. It also rehashes a random fraction of the files that look unchanged,
+  /// as a backup does with segments.
   func update(from offer: OfferedState, checksAll: Bool) async throws {
     let (known, made) = ((try? list().files) ?? [], FileStatus(listPath)?.modifiedSeconds ?? 0)
     var left: Int = Int(BackupIncrement.share(of: known.reduce(0) { $0 + UInt64($1.byteCount) }))

@@ -47,7 +47,8 @@ package struct StateUpload: Sendable {
     do { return try await run(damaged: damaged) } catch is LaterStateError { return nil }
   }
 
-  /// Random parts. Hourly checks of so many read about all in a week.
+  /// Returns a random sample of parts, large enough that hourly checks read nearly all of them in a
+  /// week.
   private static func share(of parts: [StoredObject]) -> Set<StoredObject> {
     var left: Int = max(parts.reduce(0) { $0 + $1.byteCount } / 168, StateList.partByteCount)
     return Set(
@@ -57,8 +58,8 @@ package struct StateUpload: Sendable {
       })
   }
 
-  /// Uploads the parts that the store lacks or has damaged, and then the list. Of the parts that
-  /// earlier states have left, it reads a share, or all. Nil if no node has a snapshot.
+  /// Uploads the parts that the store lacks or has corrupted, and then the list. Of the parts that
+  /// earlier states have left, it reads a share, or all. Returns nil if no node has a snapshot.
   package func run(checksAll: Bool = false, damaged: Set<StoredObject> = []) async throws
     -> StateList?
   {
@@ -93,7 +94,8 @@ package struct StateUpload: Sendable {
     }
   }
 
-  /// Requests to the store block their thread, and must not delay the uploads of the log.
+  /// Runs work on its own thread, because requests to the store block and must not delay the log's
+  /// uploads.
   private func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value)
     async throws -> Value
   {

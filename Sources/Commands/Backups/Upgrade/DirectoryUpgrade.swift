@@ -6,13 +6,13 @@ package import SegmentLog
 package struct Conversion: Hashable, Sendable {
   /// The log's last batch, committed or not.
   package let lastIndex: LogIndex
-  /// Number of events in the log.
+  /// The number of events in the log.
   package let eventCount: UInt64
-  /// Number of segments that were converted in an archive.
+  /// The number of segments that were converted in an archive.
   package let archivedCount: Int
-  /// Number of events in the journal.
+  /// The number of events in the journal.
   package let journalEventCount: UInt64
-  /// Number of signed checkpoints that the log matches.
+  /// The number of signed checkpoints that the log matches.
   package let checkpointCount: Int
   /// The hash of the last converted batch. It is the same on all nodes that have this batch.
   package let hash: Digest256
@@ -26,10 +26,10 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   case converted(Conversion)
   /// An interrupted run had converted and proved everything. This run put the files in place.
   case finished
-  /// The directory has the present format.
+  /// The directory has the current format.
   case unneeded
 
-  /// Locks a directory until the result is released; nil if another process holds the lock. The
+  /// Locks a directory until the result is released, or nil if another process holds the lock. The
   /// flag says whether it is a node's data directory.
   package typealias Lock = (String, _ isOfNode: Bool) throws(FileError) -> AnyObject?
 
@@ -108,7 +108,7 @@ package enum DirectoryUpgrade: Hashable, Sendable {
     return result
   }
 
-  /// Whether there is work to do. Throws if the directory is not one that can be converted.
+  /// Returns whether there is work to do. Throws if the directory is not one that can be converted.
   private static func isNeeded(
     _ directory: String, _ files: some LogFileSystem
   ) throws(UpgradeError) -> Bool {

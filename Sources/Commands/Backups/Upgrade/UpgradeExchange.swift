@@ -20,7 +20,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
   private var log: String { "\(directory)/\(UpgradeLayout.log)" }
   private var hardState: String { "\(directory)/\(UpgradeLayout.hardState)" }
 
-  /// The directories of the archives that the exchange still changes.
+  /// Returns the directories of the archives that the exchange still changes.
   func archives() throws(FileError) -> Set<String> {
     var found: Set<String> = []
     let staged = "\(converted)/\(UpgradeLayout.log)"
@@ -31,8 +31,8 @@ struct UpgradeExchange<Files: LogFileSystem> {
     return found
   }
 
-  /// Whether an original has left its place. Until then the old version can use the directory, and
-  /// the conversion may be out of date.
+  /// Returns whether an original has left its place. Until then the old version can use the
+  /// directory, and the conversion may be out of date.
   func hasBegun() throws(FileError) -> Bool {
     guard let names = try files.listIfPresent(kept) else { return true }
     for name in names where !UpgradeLayout.shared.contains(name) {
@@ -43,8 +43,8 @@ struct UpgradeExchange<Files: LogFileSystem> {
     return false
   }
 
-  /// Whether a hard state is in its place again although originals are still being moved. The
-  /// exchange moves it first, so someone has put it there, and a node may have run with it.
+  /// Returns whether a hard state is in its place again although originals are still being moved.
+  /// The exchange moves it first, so someone has put it there, and a node may have run with it.
   func isReopened() throws(FileError) -> Bool {
     guard try files.listIfPresent(kept) != nil,
       try files.list(directory).contains(UpgradeLayout.hardState)
@@ -108,7 +108,8 @@ struct UpgradeExchange<Files: LogFileSystem> {
       try replaceLink(target, to: link.keptTarget)
       return try files.remove(path)
     }
-    // As a node does, so that audits do not take the trace of a crash for a changed checkpoint.
+    // Handle this file as a node does, so that audits do not mistake the remains of a crash for a
+    // changed checkpoint.
     let isUnreadable =
       name == OriginalEvidence.newestName
       && (try? SignedCheckpoints.read(path, under: nil, in: files)) == nil
@@ -143,7 +144,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
     }
   }
 
-  /// Whether a directory is in the place of the hard state.
+  /// Returns whether a directory is in the place of the hard state.
   private func isBlocked() throws(FileError) -> Bool { try files.listIfPresent(hardState) != nil }
 
   /// Renames a file durably.

@@ -153,7 +153,8 @@ struct UpgradeStaging<Files: LogFileSystem> {
       OriginalLog.segments(in: "\(directory)/\(UpgradeLayout.journal)", files),
       to: "\(converted)/\(UpgradeLayout.journal)", links: [:], level: 0, meter)
 
-    // Reads back what was written. A footer that a crash tore is written too, if a later one is.
+    // Read back what was written. A footer that a crash left incomplete is written too, if a later
+    // segment has one.
     let statements = signed + original.seals
     let lastSealed = original.seals.last?.checkpoint.index ?? .zero
     let ends = segments.dropFirst().map(\.id.firstIndex.previous).filter { $0 < lastSealed }
@@ -205,7 +206,8 @@ struct UpgradeStaging<Files: LogFileSystem> {
     return original
   }
 
-  /// The path for a converted segment. That of an archived one is in its archive, and gets a link.
+  /// Returns the path for a converted segment. That of an archived one is in its archive, and gets
+  /// a link.
   private func place(
     _ id: SegmentID, in target: String, _ link: ArchiveLink?
   ) throws(LogError) -> String {
@@ -233,7 +235,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
     do throws(LogError) {
       var file = try HardStateFile(
         files, directory: converted, clusterID: old.cluster, logIsEmpty: true)
-      // Once for each slot, so that neither has the state of a new node.
+      // Write the hard state once for each slot, so that neither keeps the state of a new node.
       for _ in 0..<2 { try file.write(old.state) }
     } catch {
       throw .audit(AuditError(error, directory: converted))

@@ -2,20 +2,20 @@ package import SyncpayClient
 
 /// What a node reports about itself, or why it reports nothing.
 package struct NodeReport: Sendable {
-  /// Where it was asked.
+  /// Where the node was asked.
   package let address: NodeAddress
-  /// `GET /status`; `nil` when there was no usable answer.
+  /// The response to `GET /status`, or nil if there was no usable one.
   package let status: JSONDocument?
-  /// `GET /health`.
+  /// The response to `GET /health`.
   package let health: JSONDocument?
   /// Why `status` is missing.
   package let reason: String
   /// Whether the node has responded that it is still starting.
   package var isStarting: Bool = false
-  /// What is wrong with a node that answers; empty if nothing is.
+  /// What is wrong with a node that answers, or empty if nothing is.
   package var remark = ""
 
-  /// A report from its parts.
+  /// Creates a report from its parts.
   package init(
     address: NodeAddress, status: JSONDocument?, health: JSONDocument?, reason: String = ""
   ) {
@@ -33,29 +33,29 @@ package struct NodeReport: Sendable {
   package var isReachable: Bool { status != nil }
   /// Whether the node says that it leads.
   package var isLeader: Bool { status?["is_leader"]?.bool == true }
-  /// The name of the leader that it knows.
+  /// The name of the leader that the node knows.
   package var leader: String? { status?["leader"]?.text }
-  /// Its term; 0 if it does not answer.
+  /// The node's term, or 0 if it does not respond.
   package var term: Int { status?["term"]?.integer ?? 0 }
-  /// The last batch that it has applied.
+  /// The last batch that the node has applied.
   package var applied: Int? { status?["applied_index"]?.integer }
   /// Whether the node answers and knows a leader.
   package var isServing: Bool {
     isReachable && (isLeader || leader != nil || (isLimited && key == nil))
   }
-  /// Why the node accepts no payments; nil if it accepts them.
+  /// Why the node accepts no payments, or nil if it accepts them.
   package var refusal: JSONDocument? {
     let refusal = status?["payments_refused"] ?? .null
     return refusal == .null ? nil : refusal
   }
   /// Whether the node accepts payments.
   package var isReady: Bool { isServing && refusal == nil }
-  /// Its public key; nil if it is not a member.
+  /// The node's public key, or nil if it is not a member.
   package var key: String? {
     status?["members"]?.elements?.first { $0["name"]?.text == name }?["public_key"]?.text
   }
 
-  /// Its role in Raft, or `unreachable`.
+  /// The node's role in Raft, or `unreachable`.
   package var role: String {
     guard isReachable else { return "unreachable" }
     return status?["role"]?.text ?? (isLeader ? "leader" : "follower")

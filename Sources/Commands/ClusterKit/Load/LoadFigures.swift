@@ -5,13 +5,13 @@ import PlainText
 package struct LoadFigures: Sendable {
   private static let nanosecondsMax: UInt64 = 60_000_000_000
 
-  /// Number of payments or answers.
+  /// The number of payments or answers.
   package fileprivate(set) var count = 0
-  /// The length of that time.
+  /// The duration of the measurement.
   package fileprivate(set) var elapsed = Duration.zero
   /// The longest time between two successes of one client, also of one that still waits.
   package fileprivate(set) var pauseMax = Duration.zero
-  /// Nanoseconds, with three significant digits.
+  /// A histogram of latencies in nanoseconds, with three significant digits.
   private var latencies = Histogram<UInt64>(
     lowestDiscernibleValue: 1_000, highestTrackableValue: nanosecondsMax,
     numberOfSignificantValueDigits: .three)
@@ -19,7 +19,8 @@ package struct LoadFigures: Sendable {
   /// ``count`` per second.
   package var rate: Double { elapsed > .zero ? Double(count) / elapsed.seconds : 0 }
 
-  /// The time that this percentage of the successful requests did not exceed; zero without any.
+  /// Returns the time that this percentage of the successful requests did not exceed, or zero
+  /// without any.
   package func latency(percentile: Double) -> Duration {
     count == 0 ? .zero : .nanoseconds(latencies.valueAtPercentile(percentile))
   }
@@ -31,7 +32,7 @@ package struct LoadFigures: Sendable {
 
 /// Collects the figures of a load.
 struct LoadTally {
-  /// Number of all requests that have ended.
+  /// The number of all requests that have ended.
   private(set) var endedCount = 0
   private var figures = LoadFigures()
   private var start: ContinuousClock.Instant

@@ -5,7 +5,7 @@ import Synchronization
 package final class LoadGenerator: Sendable {
   /// One client of a load.
   package struct Client: Sendable {
-    /// Counted from 0.
+    /// The client's number, from 0.
     package let number: Int
     fileprivate let generator: LoadGenerator
 
@@ -16,7 +16,7 @@ package final class LoadGenerator: Sendable {
     package func loop(_ send: (_ request: Int) async throws -> Int) async rethrows {
       for request in stride(from: number, to: generator.requestCount, by: generator.clientCount) {
         let sent = ContinuousClock.now
-        // However late a client begins, a load with a duration has its first request.
+        // A timed load lets every client send its first request, however late it starts.
         guard generator.allowsRequest(at: request == number ? nil : sent) else { return }
         let count = try await send(request)
         let answered = ContinuousClock.now
@@ -34,7 +34,7 @@ package final class LoadGenerator: Sendable {
   private let isOver = Atomic(false)
 
   /// Begins the time of a load. It ends after `requests` in all, after `duration`, or at
-  /// ``stop()``. `pause`: of a client after each answer.
+  /// ``stop()``. `pause`: of a client after each response.
   package init(
     clients: Int, requests: Int = .max, for duration: Duration? = nil, pause: Duration? = nil
   ) {
@@ -61,7 +61,7 @@ package final class LoadGenerator: Sendable {
   /// Lets each client end after its current request.
   package func stop() { isOver.store(true, ordering: .relaxed) }
 
-  /// Number of requests that have ended so far, with any result.
+  /// The number of requests that have ended so far, with any result.
   package var ended: Int { tally.withLock(\.endedCount) }
 
   /// Waits until `count` requests have ended, or the load is over.
@@ -69,10 +69,10 @@ package final class LoadGenerator: Sendable {
     while ended < count, allowsRequest(at: .now) { try? await Task.sleep(for: .milliseconds(2)) }
   }
 
-  /// The figures since the last call, or since the beginning.
+  /// Returns the figures since the last call, or since the beginning.
   package func takeFigures() -> LoadFigures { tally.withLock { $0.take(at: .now) } }
 
-  /// `now`: nil if the time does not matter.
+  /// Returns whether another request may start. If `now` is nil, the duration is ignored.
   private func allowsRequest(at now: ContinuousClock.Instant?) -> Bool {
     if let now, let deadline, now >= deadline { return false }
     return !isOver.load(ordering: .relaxed) && !Task.isCancelled

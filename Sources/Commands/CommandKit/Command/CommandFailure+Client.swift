@@ -2,7 +2,7 @@ package import SyncpayClient
 package import TerminalKit
 
 extension CommandFailure {
-  /// The failure of a command whose client has given up.
+  /// Creates the failure of a command whose client has given up.
   package init(_ error: ClientError) {
     switch error {
     case .invalidOptions: self.init(.usage, error.description)

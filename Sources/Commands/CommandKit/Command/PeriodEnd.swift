@@ -1,7 +1,7 @@
 import ArgumentParser
 import LedgerRecords
 
-/// The two ways to end a period of times.
+/// The options `--to` and `--through`, either of which ends a period.
 package struct PeriodEnd: ParsableArguments {
   @Option(help: ArgumentHelp("The end of the period, which is exclusive.", valueName: "time"))
   private var to: String?
@@ -19,6 +19,6 @@ package struct PeriodEnd: ParsableArguments {
     }
   }
 
-  /// The exclusive end, as `--to` takes it; nil if the period has none.
+  /// The exclusive end, as `--to` takes it, or nil if the period has none.
   package var text: String? { to ?? through.map { ($0 + 1).description } }
 }

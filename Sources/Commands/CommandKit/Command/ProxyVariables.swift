@@ -4,8 +4,8 @@ import PlainText
 package import SyncpayClient
 
 extension HTTPProxy {
-  /// The proxy that the usual variables name for a server; nil for none. Small letters win, as in
-  /// curl.
+  /// Returns the proxy that the usual variables name for a server, or nil for none. Small letters
+  /// win, as in curl.
   package static func named(
     for server: NodeAddress, by variable: (String) -> String?
   ) throws(CommandFailure) -> HTTPProxy? {
@@ -26,7 +26,7 @@ extension HTTPProxy {
     let isSOCKS = ["socks5", "socks5h"].contains(scheme)
     if isSOCKS, !host.contains(/:\d+$/) { host += ":1080" }
     let proxy = NodeAddress(typed: host)
-    // Another machine has another loopback.
+    // A proxy on another machine cannot reach this machine's loopback addresses.
     if server.isLoopback, proxy?.isLoopback != true { return nil }
     guard let proxy, scheme == "http" || isSOCKS && user == nil else {
       throw CommandFailure(
@@ -37,8 +37,8 @@ extension HTTPProxy {
       credentials: user.map { unescaped($0.contains(":") ? $0 : $0 + ":") })
   }
 
-  /// Whether an entry of `no_proxy` is `*`, the server's host or domain with or without its port,
-  /// or a network with its address.
+  /// Returns whether an entry of `no_proxy` is `*`, the server's host or domain with or without its
+  /// port, or a network with its address.
   private static func covers(_ entry: Substring, _ server: NodeAddress) -> Bool {
     func bits(_ text: some StringProtocol) -> [Bool]? {
       var bytes = [UInt8](repeating: 0, count: 16)

@@ -65,7 +65,7 @@ package struct SearchOptions: ParsableArguments {
 
   package func validate() throws { _ = try filter() }
 
-  /// The parameters of `GET /v1/operations` that are given.
+  /// Returns the parameters of `GET /v1/operations` that are given.
   package func query() throws -> [(String, String?)] {
     let named: [(String, String?)] = [
       ("reference", reference), ("original", original), ("account", account),
@@ -78,7 +78,7 @@ package struct SearchOptions: ParsableArguments {
     return try named.filter { $0.1 != nil } + Self.query(metadata: metadata)
   }
 
-  /// The parameters for pairs that were typed as `key=value`.
+  /// Returns the parameters for pairs that were typed as `key=value`.
   package static func query(metadata: [String]) throws -> [(String, String?)] {
     try terms(metadata).map {
       (

@@ -5,9 +5,9 @@ import Glibc
 import HybridTime
 package import LedgerRecords
 
-/// What both commands for statements are asked.
+/// The options that `syncpay statement` and `syncpay-audit statement` share.
 package struct StatementOptions: ParsableArguments {
-  /// The part of their help that they share.
+  /// The help text that both commands share.
   package static let discussion = """
     It has the opening balance, the numbered entries with the running balance, the closing \
     balance, what open holds reserve, and the entries whose true time may lie on the other side \
@@ -18,7 +18,7 @@ package struct StatementOptions: ParsableArguments {
   @Option(help: "The account's name.")
   private var account: String
 
-  /// In capitals.
+  /// The currency code, in capitals.
   @Option(help: "The account's currency.", transform: { $0.uppercased() })
   package var currency = "USD"
 
@@ -47,7 +47,6 @@ package struct StatementOptions: ParsableArguments {
   @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
   private var rawText = false
 
-  /// For the parser.
   package init() {}
 
   /// The account's name as the ledger has it.
@@ -59,7 +58,7 @@ package struct StatementOptions: ParsableArguments {
     _ = try (period(), days())
   }
 
-  /// The days of a statement by dates; nil for one by times.
+  /// Returns the days of a statement by dates, or nil for one by times.
   package func days() throws -> Range<Day>? {
     guard dates == .value else { return nil }
     guard zone.name == "UTC" else {
@@ -68,7 +67,7 @@ package struct StatementOptions: ParsableArguments {
     return try Day.typed(from)..<Day.typed(to)
   }
 
-  /// Nanoseconds since 1970.
+  /// Returns the statement's period, in nanoseconds since 1970.
   package func period() throws -> Range<Int64> {
     let ends = try [from, to].map { text -> Int64 in
       let written: Int64

@@ -3,7 +3,7 @@ package import ArgumentParser
 package import Books
 package import LedgerRecords
 
-/// What both commands for the trial balance are asked.
+/// The options that `syncpay trial-balance` and `syncpay-audit trial-balance` share.
 package struct TrialBalanceOptions: ParsableArguments {
   package static let discussion = """
     It has the sums of each account by the dates of its operations. Debit is what an account sent, \

@@ -2,7 +2,7 @@ import ArgumentParser
 import Glibc
 import PlainText
 
-/// `--zone`.
+/// The option `--zone`.
 package struct ZoneOption: ParsableArguments {
   /// The zone's name.
   package var name: String { zone ?? "UTC" }
@@ -15,7 +15,6 @@ package struct ZoneOption: ParsableArguments {
       """)
   private var zone: String?
 
-  /// For the parser.
   package init() {}
 
   /// Makes the zone that of the process.

@@ -2,14 +2,14 @@ import Glibc
 
 /// What changes when an open file is written.
 package struct FileVersion: Equatable, Sendable {
-  /// Whether it is a file, and no pipe, terminal or directory.
+  /// Whether the descriptor is a regular file, and not a pipe, terminal or directory.
   package let isRegular: Bool
-  /// Its length.
+  /// The file's length.
   package let byteCount: Int
   private let seconds: Int
   private let nanoseconds: Int
 
-  /// Nil if the system does not say; `errno` has the reason.
+  /// Reads a file's status, or returns nil with the reason in `errno`.
   package init?(of descriptor: Int32) {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { return nil }

@@ -11,7 +11,7 @@ package enum ReloadSignal {
     signal(SIGHUP) { _ in ReloadSignal.hasArrived.store(true, ordering: .relaxed) }
   }
 
-  /// Whether one has arrived since the last ``take()``.
+  /// Whether the signal has arrived since the last ``take()``.
   package static var isPending: Bool { hasArrived.load(ordering: .relaxed) }
 
   /// Returns ``isPending``, and resets it.

@@ -5,8 +5,8 @@ import PlainText
 
 /// What the commands say about accounts that do not exist, and about rejections.
 extension NodeOptions {
-  /// Why an operation was not made. It is "rejected" if the ledger has decided so, and "refused" if
-  /// it never reached the log.
+  /// Returns why an operation was not made. It is "rejected" if the ledger has decided so, and
+  /// "refused" if it never reached the log.
   func verdict(_ answer: Answer, of request: NodeRequest) async -> String {
     let code: OutcomeCode? = answer.body?["code"]?.text.flatMap(OutcomeCode.init(name:))
     guard answer.status == 409, code?.isRejection == true, code != .idReused else {
@@ -32,7 +32,7 @@ extension NodeOptions {
     return text + (hint.map { $0.isEmpty ? "" : "." + $0 } ?? "")
   }
 
-  /// Most accounts that are looked up for a warning.
+  /// The maximum number of accounts that are looked up for a warning.
   private static let lookupCountMax = 200
 
   /// At a terminal: says which accounts the payments and holds of requests to `path` will open.
@@ -52,7 +52,7 @@ extension NodeOptions {
       if named.count > Self.lookupCountMax { break }
     }
     guard !named.isEmpty else { return }
-    // The operation itself reports a cluster that does not answer.
+    // The operation itself reports a cluster that does not respond.
     try? await read { reader in
       for (name, currency, body) in named.prefix(Self.lookupCountMax) {
         guard let hint = try await Self.hint(name, currency, reader) else { continue }
@@ -65,8 +65,8 @@ extension NodeOptions {
     }
   }
 
-  /// Nil if the account exists, or if the client may not know. Otherwise a sentence about what may
-  /// be meant, after a space; empty if nothing is near.
+  /// Returns a hint about a mistyped account, starting with a space, or an empty text if no name is
+  /// similar. Returns nil if the account exists or the client may not read it.
   private static func hint(_ name: String, _ currency: String?, _ reader: Reader) async throws
     -> String?
   {

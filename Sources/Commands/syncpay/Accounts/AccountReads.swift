@@ -16,8 +16,8 @@ struct ReadOptions: ParsableArguments {
     try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
   }
 
-  /// The currency that was named, or else the account's only one. Nil leaves it to the node, which
-  /// takes USD or lists the account's currencies.
+  /// Returns the currency that was named, or else the account's only one. Nil leaves it to the
+  /// node, which takes USD or lists the account's currencies.
   func currency(of name: AccountName) async throws -> String? {
     if let currency = name.currency { return currency }
     let answer = try await nodes.read {
@@ -81,7 +81,7 @@ struct ReadOptions: ParsableArguments {
 }
 
 extension Terminal {
-  /// For an empty list: says that its times do not find backdated payments, if it has any.
+  /// After an empty result, notes that a time filter does not find backdated payments.
   static func noteEmptyPeriod(_ query: [(String, String?)]) {
     guard query.contains(where: { $0.0 == "to" && $0.1 != nil }) else { return }
     note(
@@ -90,7 +90,7 @@ extension Terminal {
   }
 }
 
-/// `syncpay accounts show`.
+/// The command `syncpay accounts show`.
 struct AccountsShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an account, now or in the past.",
@@ -137,7 +137,7 @@ struct AccountsShow: OperatorCommand {
   }
 }
 
-/// `syncpay accounts list`.
+/// The command `syncpay accounts list`.
 struct AccountsList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List accounts by name.",
@@ -187,7 +187,7 @@ struct AccountsList: OperatorCommand {
   }
 }
 
-/// `syncpay accounts entries`.
+/// The command `syncpay accounts entries`.
 struct AccountsEntries: OperatorCommand {
   /// The order of a list.
   enum Order: String, ExpressibleByArgument, CaseIterable {
@@ -231,7 +231,7 @@ struct AccountsEntries: OperatorCommand {
   }
 }
 
-/// `syncpay accounts totals`.
+/// The command `syncpay accounts totals`.
 struct AccountsTotals: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "totals", abstract: "Add up accounts, for each currency.",

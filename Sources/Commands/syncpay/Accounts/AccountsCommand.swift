@@ -88,7 +88,7 @@ struct AccountChange: ParsableArguments {
   @Option(help: "Change it only if it has this version.")
   var expectedVersion: UInt64?
 
-  /// `version` is expected unless the user has given one.
+  /// Sends the change. It expects `version` unless the user has specified one.
   func make(
     _ fields: [(String, JSONDocument?)], amounts: AmountOptions? = nil, version: UInt64? = nil
   ) async throws {
@@ -101,7 +101,7 @@ struct AccountChange: ParsableArguments {
   }
 }
 
-/// `syncpay accounts open`.
+/// The command `syncpay accounts open`.
 struct AccountsOpen: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "open", abstract: "Open an account.", discussion: OperationOptions.discussion)
@@ -118,7 +118,7 @@ struct AccountsOpen: OperatorCommand {
   }
 }
 
-/// `syncpay accounts set`.
+/// The command `syncpay accounts set`.
 struct AccountsSet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Change the limits or the metadata of an account.",
@@ -136,7 +136,7 @@ struct AccountsSet: OperatorCommand {
   func perform() async throws { try await change.make(limits.fields(), amounts: limits.amounts) }
 }
 
-/// `syncpay accounts block`.
+/// The command `syncpay accounts block`.
 struct AccountsBlock: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "block", abstract: "Stop spending from an account, with the state receive_only.",
@@ -147,7 +147,7 @@ struct AccountsBlock: OperatorCommand {
   func perform() async throws { try await restriction.make(.receiveOnly) }
 }
 
-/// `syncpay accounts freeze`.
+/// The command `syncpay accounts freeze`.
 struct AccountsFreeze: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "freeze", abstract: "Stop all payments from and to an account.",
@@ -158,7 +158,7 @@ struct AccountsFreeze: OperatorCommand {
   func perform() async throws { try await restriction.make(.frozen) }
 }
 
-/// `syncpay accounts close`.
+/// The command `syncpay accounts close`.
 struct AccountsClose: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "close", abstract: "Close an account whose balance is 0.",
@@ -169,7 +169,7 @@ struct AccountsClose: OperatorCommand {
   func perform() async throws { try await change.make([("state", "closed")]) }
 }
 
-/// `syncpay accounts reopen`.
+/// The command `syncpay accounts reopen`.
 struct AccountsReopen: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "reopen", abstract: "Open a blocked, frozen or closed account again.",

@@ -12,7 +12,7 @@ struct CurrenciesCommand: AsyncParsableCommand {
     defaultSubcommand: CurrenciesList.self)
 }
 
-/// `syncpay currencies list`.
+/// The command `syncpay currencies list`.
 struct CurrenciesList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List the currencies that are defined or have accounts.",
@@ -33,7 +33,7 @@ struct CurrenciesList: OperatorCommand {
   }
 }
 
-/// `syncpay currencies define`.
+/// The command `syncpay currencies define`.
 struct CurrenciesDefine: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "define", abstract: "Define a currency, such as points or a token.",

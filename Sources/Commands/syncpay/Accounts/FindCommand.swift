@@ -4,7 +4,7 @@ import ArgumentParser
 import CommandKit
 import HybridTime
 
-/// `syncpay find`.
+/// The command `syncpay find`.
 struct FindCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "find", abstract: "List operations, or search them by reference and metadata.",
@@ -37,7 +37,8 @@ struct FindCommand: OperatorCommand {
     if count == 0 { Terminal.noteEmptyPeriod(query) }
   }
 
-  /// The members. The refund of a whole group is a step for each payment that its entries show.
+  /// Returns an operation's legs. The refund of a whole group gets one row for each payment in its
+  /// entries.
   private static func steps(of operation: JSONDocument) -> [JSONDocument] {
     (operation["operations"]?.elements ?? [operation]).enumerated().flatMap { place, step in
       var entries = (operation["entries"]?.elements ?? []).filter {

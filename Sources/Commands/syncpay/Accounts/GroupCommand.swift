@@ -4,7 +4,7 @@ import ArgumentParser
 import PaymentFiles
 import PlainText
 
-/// `syncpay group`.
+/// The command `syncpay group`.
 struct GroupCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "group", abstract: "Make up to 64 operations together, or none of them.",
@@ -83,7 +83,7 @@ struct GroupCommand: OperatorCommand {
     ]
   }
 
-  /// The body of the request.
+  /// Returns the body of the request.
   private func read(_ path: String) throws -> JSONDocument {
     func failure(_ reason: String) -> CommandFailure {
       CommandFailure(.refused, "\(path.printable) \(reason); nothing was sent.")

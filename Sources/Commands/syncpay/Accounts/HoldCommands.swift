@@ -2,7 +2,7 @@ import SyncpayClient
 import ArgumentParser
 import PlainText
 
-/// `syncpay hold`.
+/// The command `syncpay hold`.
 struct HoldCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "hold", abstract: "Reserve money for a later capture.",
@@ -94,7 +94,7 @@ struct ForceOption: ParsableArguments {
   var field: (String, JSONDocument?) { ("force", force ? .bool(true) : nil) }
 }
 
-/// `syncpay adjust`.
+/// The command `syncpay adjust`.
 struct AdjustCommand: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "adjust", abstract: "Change the amount or the timeout of a hold.",
@@ -134,7 +134,7 @@ struct AdjustCommand: OperatorCommand {
   }
 }
 
-/// `syncpay capture`.
+/// The command `syncpay capture`.
 struct CaptureCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "capture", abstract: "Move money that a hold has reserved.",
@@ -166,7 +166,7 @@ struct CaptureCommand: OperatorCommand {
   }
 }
 
-/// `syncpay void`.
+/// The command `syncpay void`.
 struct VoidCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "void", abstract: "Release what a hold has reserved.",
@@ -182,7 +182,7 @@ struct VoidCommand: OperatorCommand {
   }
 }
 
-/// `syncpay refund`.
+/// The command `syncpay refund`.
 struct RefundCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "refund", abstract: "Move money back along a payment, a capture or a group.",
@@ -209,7 +209,7 @@ struct RefundCommand: OperatorCommand {
   }
 }
 
-/// `syncpay holds`.
+/// The command `syncpay holds`.
 struct HoldsCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "holds", abstract: "List the open holds, or show one hold.",

@@ -23,8 +23,8 @@ struct OperationOptions: ParsableArguments {
   @Flag(help: "Show what would happen now, and change nothing.")
   var dryRun = false
 
-  /// Makes the operation with the fields that are not nil, and shows the answer. `original`: the
-  /// hold or the payment that the path names.
+  /// Makes the operation with the fields that are not nil, and shows the response. `original` is
+  /// the hold or the payment that the path names.
   func make(
     _ method: String, _ path: String, _ fields: [(String, JSONDocument?)], id stated: String? = nil,
     amounts: AmountOptions? = nil, original: String? = nil
@@ -42,7 +42,7 @@ struct AmountOptions: ParsableArguments {
 }
 
 extension NodeOptions {
-  /// Makes an operation, and shows the answer.
+  /// Makes an operation, and shows the response.
   func operate(
     _ method: String, _ path: String, _ fields: JSONDocument, id given: String?,
     isDry: Bool
@@ -66,7 +66,7 @@ extension NodeOptions {
     }
   }
 
-  /// Shows the answer about an operation.
+  /// Shows the response about an operation.
   func show(operation answer: JSONDocument) {
     guard format == .table else { return Terminal.data(answer.description) }
     func text(_ name: String) -> String { answer[name]?.text ?? "" }
@@ -117,7 +117,7 @@ extension NodeOptions {
 }
 
 extension JSONDocument.Member {
-  /// The value for people. A spending limit is put into words.
+  /// The value as display text, with a spending limit put into words.
   var cell: String {
     guard name == SpendingLimit.fieldName, let amount = value["amount"], let per = value["per"]
     else { return value.cell }
@@ -132,12 +132,12 @@ extension JSONDocument {
   /// The value in a table.
   var cell: String { self == .null ? "-" : text ?? description }
 
-  /// An object of the fields that are not nil.
+  /// Creates an object of the fields that are not nil.
   init(present fields: [(String, JSONDocument?)]) {
     self = .object(fields.compactMap { name, value in value.map { Member(name: name, value: $0) } })
   }
 
-  /// An object of pairs that were typed as `key=value`; nil if there are none.
+  /// Creates an object of pairs that were typed as `key=value`. Returns nil if there are none.
   init?(metadata pairs: [String]) throws {
     guard !pairs.isEmpty else { return nil }
     self = .object(

@@ -6,7 +6,7 @@ import CommandKit
 import LedgerRecords
 import PlainText
 
-/// `--date`.
+/// The option `--date`.
 struct DateOption: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -17,7 +17,7 @@ struct DateOption: ParsableArguments {
   var field: (String, JSONDocument?) { ("value_date", date.map { .string($0.description) }) }
 }
 
-/// `syncpay trial-balance`.
+/// The command `syncpay trial-balance`.
 struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
   static let formatOption = "--as"
   static let configuration = CommandConfiguration(
@@ -83,7 +83,7 @@ extension Reader {
   }
 }
 
-/// `syncpay period`.
+/// The command `syncpay period`.
 struct PeriodCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "period", abstract: "Show which days are closed, and close further ones.",
@@ -91,7 +91,7 @@ struct PeriodCommand: AsyncParsableCommand {
     subcommands: [PeriodShow.self, PeriodClose.self], defaultSubcommand: PeriodShow.self)
 }
 
-/// `syncpay period show`.
+/// The command `syncpay period show`.
 struct PeriodShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show the zone of the books, and the closings.",
@@ -111,7 +111,7 @@ struct PeriodShow: OperatorCommand {
   }
 }
 
-/// `syncpay period close`.
+/// The command `syncpay period close`.
 struct PeriodClose: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "close", abstract: "Close all days up to one, for good.",
@@ -145,7 +145,8 @@ struct PeriodClose: OperatorCommand {
     guard !yes, !operation.dryRun, let shown = try await ask() else {
       return try await close(unchangedSince: unchangedSince)
     }
-    // The level is read first, because the ledger can check only figures from after its raise.
+    // Read the feature level first, because the ledger can only check figures from after it was
+    // raised.
     let (level, present) = try await operation.nodes.read { reader in
       (
         try await reader.get("/v1/members")["feature_level"]?.integer ?? 0,
@@ -194,7 +195,7 @@ struct PeriodClose: OperatorCommand {
     }
   }
 
-  /// Returns the figures that the user has confirmed; nil if the days are closed already.
+  /// Returns the figures that the user has confirmed, or nil if the days are closed already.
   private func ask() async throws -> TrialBalance? {
     let balance = try await operation.nodes.read { reader -> TrialBalance? in
       let periods = try await reader.get("/v1/periods")

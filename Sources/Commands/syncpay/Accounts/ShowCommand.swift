@@ -3,7 +3,7 @@ import SyncpayClient
 import ArgumentParser
 import PlainText
 
-/// `syncpay show`.
+/// The command `syncpay show`.
 struct ShowCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an operation with its outcome and its entries.",
@@ -14,7 +14,7 @@ struct ShowCommand: OperatorCommand {
 
       Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.
       """)
-  /// Most pages of the feed that are searched for what followed a hold.
+  /// The maximum number of pages of the feed that are searched for what followed a hold.
   private static let pageCountMax = 50
 
   @OptionGroup var reading: ReadOptions
@@ -73,7 +73,7 @@ struct ShowCommand: OperatorCommand {
     if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
   }
 
-  /// The applied steps among some events that name one of the holds.
+  /// Returns the applied steps among some events that name one of the holds.
   private func steps(of events: JSONDocument?) -> [JSONDocument] {
     var found: [JSONDocument] = []
     for event in events?.elements ?? [] where event["status"] == "applied" {
@@ -90,7 +90,7 @@ struct ShowCommand: OperatorCommand {
     return found
   }
 
-  /// The applied captures, voids and expiries of the holds, from the feed.
+  /// Returns the applied captures, voids and expiries of the holds, from the feed.
   private func steps(
     after operation: JSONDocument, naming holds: [JSONDocument], _ reader: Reader
   ) async throws -> ([JSONDocument], isComplete: Bool) {

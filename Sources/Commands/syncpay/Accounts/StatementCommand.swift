@@ -8,7 +8,7 @@ import HybridTime
 import LedgerRecords
 import PlainText
 
-/// `syncpay statement`.
+/// The command `syncpay statement`.
 struct StatementCommand: OperatorCommand, FormattedCommand {
   static let formatOption = "--as"
   static let configuration = CommandConfiguration(

@@ -23,8 +23,8 @@ struct TypedFields {
     }
   }
 
-  /// The operation with amounts that are not ambiguous. `original`: the hold or the payment that
-  /// its path names.
+  /// Returns the operation with amounts that are not ambiguous. `original` is the hold or the
+  /// payment that its path names.
   func checked(_ operation: JSONDocument, original: String? = nil) async throws -> JSONDocument {
     var checked = operation
     for case .string(let name)? in ["sender", "receiver", "account"].map({ operation[$0] }) {
@@ -56,7 +56,7 @@ struct TypedFields {
     return checked.setting(["operations"], to: .array(all))
   }
 
-  /// The currency of an operation's amounts, and its decimals if ISO 4217 does not have it.
+  /// Returns the currency of an operation's amounts, and its decimals if ISO 4217 does not have it.
   private func currency(of operation: JSONDocument, original given: String?) async throws -> (
     String, Int?
   ) {
@@ -72,7 +72,7 @@ struct TypedFields {
     return (code, await nodes.currencies()[code: code.utf8]?.exponent)
   }
 
-  /// Nil if the client can learn it neither by reading nor by a dry run.
+  /// Returns nil if the client can learn it neither by reading nor by a dry run.
   private static func currency(of original: String, member: JSONDocument?, _ reader: Reader)
     async throws -> String?
   {
@@ -95,7 +95,7 @@ struct TypedFields {
 }
 
 extension NodeOptions {
-  /// The currencies that the ledger has; none if no node says them soon.
+  /// Returns the currencies that the ledger has, or none if no node says them soon.
   func currencies() async -> CurrencyList {
     var brief = self
     brief.timeout = min(timeout, 3)
@@ -105,7 +105,7 @@ extension NodeOptions {
 }
 
 extension CurrencyList {
-  /// The currencies outside ISO 4217 in a response to `GET /v1/currencies`.
+  /// Creates the currencies outside ISO 4217 in a response to `GET /v1/currencies`.
   init(defined response: JSONDocument) {
     self.init(
       (response["currencies"]?.elements ?? []).filter { $0["iso_4217"]?.bool == false }.compactMap {

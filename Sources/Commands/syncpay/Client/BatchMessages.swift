@@ -1,7 +1,7 @@
 import SyncpayClient
 
 extension NodeRequest {
-  /// A batch request with one JSON object in each line.
+  /// Returns a batch request with one JSON object in each line.
   static func lines(_ bodies: some Sequence<[UInt8]>, to path: String) -> NodeRequest {
     var body: [UInt8] = []
     for line in bodies {
@@ -14,8 +14,8 @@ extension NodeRequest {
     return request
   }
 
-  /// The same for `POST /v1/operations`. `isBrief`: the response has only the outcomes. With the
-  /// entries it is ten times as long.
+  /// Returns the same for `POST /v1/operations`. `isBrief` means that the response has only the
+  /// outcomes. With the entries it is ten times as long.
   static func operations(_ bodies: some Sequence<[UInt8]>, isDry: Bool, isBrief: Bool)
     -> NodeRequest
   {
@@ -35,7 +35,7 @@ struct BriefItem {
   /// The members after the id, and the closing brace.
   let rest: ArraySlice<UInt8>
 
-  /// Nil if the line does not begin with an id that needs no escapes.
+  /// Returns nil if the line does not begin with an id that needs no escapes.
   init?(_ line: ArraySlice<UInt8>) {
     guard line.starts(with: Self.start) else { return nil }
     id = line.dropFirst(Self.start.count).prefix { $0 != 0x22 && $0 != 0x5c }
@@ -60,7 +60,7 @@ extension JSONDocument {
 /// a second time. So batches start small, and grow only while the responses come quickly.
 struct BatchSize {
   static let countMax: Int = 8192
-  /// Most bytes of a request. Nodes accept more by default.
+  /// The maximum number of bytes in a request. Nodes accept more by default.
   static let byteCountMax: Int = 2 << 20
 
   private(set) var count: Int = 512

@@ -5,8 +5,9 @@ import PlainText
 import Synchronization
 
 extension NodeOptions {
-  /// Sends an operation until it is applied, and returns the answer. Throws if it is refused, or if
-  /// the time is up. `isNew`: this command has made the id. `noun`: what the user calls it.
+  /// Sends an operation until it is applied, and returns the response. Throws if it is refused, or
+  /// if the time is up. `isNew` means that this command has made the id. `noun` says what the user
+  /// calls it.
   func decide(
     _ request: NodeRequest, id: String, isNew: Bool, noun: String
   ) async throws -> (answer: Answer, tries: Int) {

@@ -21,7 +21,7 @@ extension NodeOptions {
     show(done: try await operate { try await $0.send(request) }, sentence)
   }
 
-  /// Prints the answer to a request that was carried out.
+  /// Prints the response to a request that was carried out.
   func show(done answer: JSONDocument, _ sentence: String) {
     switch format {
     case .table: Terminal.line("\(sentence) (as of index \(answer["index"]?.text ?? "?")).")

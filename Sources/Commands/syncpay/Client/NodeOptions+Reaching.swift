@@ -2,7 +2,7 @@ import TerminalKit
 import SyncpayClient
 
 extension NodeOptions {
-  /// The cluster that the addresses belong to.
+  /// Returns the cluster that the addresses belong to.
   ///
   /// - Throws: `CommandFailure` if they belong to several clusters: a repeated payment would be
   ///   made in each. Also if no node answers and one refuses the credentials: that is no outage.
@@ -27,7 +27,7 @@ extension NodeOptions {
     var rounds = NodeRounds(try addresses(), RetryPolicy(total: timeoutDuration))
     var view = try await reach(client)
     while view.nodes.isEmpty {
-      // Each try asks all nodes. One without the time for an answer would hide the reasons.
+      // Each attempt asks all nodes. One without the time for a response would hide the reasons.
       rounds.endRound()
       guard await rounds.next() != nil, rounds.timeLeft > .milliseconds(100) else { break }
       view = try await reach(client, within: rounds.timeLeft)

@@ -23,8 +23,8 @@ struct PaymentOrder: Sendable, Equatable {
 }
 
 extension Payer {
-  /// - Parameter first: position in `nodes` of the node that is tried first.
-  /// - Returns: the result and the number of tries.
+  /// Sends the payment, starting with the node at index `first`. Returns the result and the number
+  /// of attempts.
   func pay(_ order: PaymentOrder, startingAt first: Int = 0) async -> (PaymentResult, tries: Int) {
     await send(.post("/payment", order.body), id: order.id, startingAt: first)
   }

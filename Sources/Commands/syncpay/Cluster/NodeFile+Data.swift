@@ -2,7 +2,7 @@ import ClusterKit
 import CommandKit
 
 extension NodeFile {
-  /// The same file, with the data directory that belongs to the cluster in `directory`.
+  /// Returns the same file, with the data directory that belongs to the cluster in `directory`.
   ///
   /// A file's path depends on the working directory of the first start, and on where the folder was
   /// then. Taken as written, it could start an empty cluster, which pays old ids again.
@@ -21,7 +21,8 @@ extension NodeFile {
     return file
   }
 
-  /// The data in the place that a first start chooses, unless the file names other data on purpose.
+  /// Returns the data in the place that a first start chooses, unless the file names other data on
+  /// purpose.
   private func data(inside directory: String) -> String? {
     let ending = "/\(name)/data"
     guard dataDirectory.hasSuffix(ending) else { return nil }
@@ -37,7 +38,7 @@ extension NodeFile {
     return isHere ? directory + ending : nil
   }
 
-  /// The data at a relative path, seen from the folder that contains `directory`.
+  /// Returns the data at a relative path, seen from the folder that contains `directory`.
   private func data(beside directory: String) -> String? {
     let path = "\(directory)/../\(dataDirectory)"
     guard !dataDirectory.hasPrefix("/"), Files.mayExist(path) else { return nil }

@@ -32,7 +32,7 @@ struct NodeFileSource: ParsableArguments {
     }
   }
 
-  /// The files of a cluster that starts on empty data. Nothing is written.
+  /// Returns the files of a cluster that starts on empty data. Nothing is written.
   ///
   /// - Parameter usual: the directory that is used without `--configs`, if it has node files.
   func fresh(in directory: String, usual: String = "configs") throws(CommandFailure) -> [NodeFile] {
@@ -40,8 +40,9 @@ struct NodeFileSource: ParsableArguments {
     return try NodeFile.builtIn(nodes ?? Self.countUsual, in: directory)
   }
 
-  /// The files of the cluster that runs in `directory`, ran there, or is to start there. A cluster
-  /// keeps its number of nodes, so only its first start needs `--nodes`. Nothing is written.
+  /// Returns the files of the cluster that runs in `directory`, ran there, or is to start there. A
+  /// cluster keeps its number of nodes, so only its first start needs `--nodes`. Nothing is
+  /// written.
   ///
   /// - Throws: `CommandFailure` if `--nodes` differs from the cluster whose data is there.
   func lasting(
@@ -66,8 +67,8 @@ struct NodeFileSource: ParsableArguments {
     return try NodeFile.builtIn(nodes ?? Self.countUsual, in: directory)
   }
 
-  /// The files of `usual`, if they take the place of the saved ones: they lie beside `directory`,
-  /// have as many nodes, and leave no data behind for empty directories.
+  /// Returns the files of `usual`, if they take the place of the saved ones: they lie beside
+  /// `directory`, have as many nodes, and leave no data behind for empty directories.
   private func replacement(
     for saved: [NodeFile], in directory: String, usual: String
   ) -> [NodeFile]? {
@@ -85,7 +86,8 @@ struct NodeFileSource: ParsableArguments {
     }
   }
 
-  /// The files of `--configs`, or those of `usual` if their number is `count` or that is nil.
+  /// Returns the files of `--configs`, or those of `usual` if their number is `count` or that is
+  /// nil.
   private func given(_ usual: String, count: Int?) throws(CommandFailure) -> [NodeFile]? {
     if let configs { return try NodeFile.all(in: configs) }
     guard let files = try NodeFile.allIfAny(in: usual, isShared: true) else { return nil }
@@ -102,11 +104,11 @@ struct NodeFileSource: ParsableArguments {
 }
 
 extension NodeFile {
-  /// Where the first start in `directory` saves the built-in files.
+  /// Returns where the first start in `directory` saves the built-in files.
   static func directoryBuiltIn(in directory: String) -> String { directory + "/configs" }
 
-  /// The files of a cluster on the loopback interface with its data in `directory`. For three nodes
-  /// in `run` they equal those in `configs` of the repository.
+  /// Returns the files of a cluster on the loopback interface with its data in `directory`. For
+  /// three nodes in `run` they equal those in `configs` of the repository.
   static func builtIn(_ count: Int, in directory: String) throws(CommandFailure) -> [NodeFile] {
     let members = (1...count).map { JSONDocument.string("\($0)=127.0.0.1:\(6_000 + $0)") }
     return try (1...count).map { id throws(CommandFailure) in

@@ -14,8 +14,8 @@ import Trust
 
 /// Runs a backup to a bucket again and again, and reports how far behind the bucket is.
 final class BackupFollower: Sendable {
-  /// Time between two lines about the same state, and between two looks at the members,
-  /// who then hear of the backup.
+  /// The interval between repeated log lines, and the interval at which the members are
+  /// rediscovered and told about the backup.
   private static let intervals = (line: Duration.seconds(10), announcement: Duration.seconds(30))
 
   private struct State {
@@ -26,7 +26,7 @@ final class BackupFollower: Sendable {
     var isStopping: Bool = false
     /// The wait between two runs.
     var pause: Task<Void, any Error>?
-    /// For the history as the last run has left it.
+    /// The uploader of saved states, for the history as of the last run.
     var upload: StateUpload?
   }
 
@@ -48,7 +48,7 @@ final class BackupFollower: Sendable {
       let (start, time) = (ContinuousClock.now, Date.now.timeIntervalSince1970)
       do {
         if sources.isEmpty || complaint != nil || announced <= .now {
-          // Those that were given may have left the cluster.
+          // The nodes on the command line may have left the cluster.
           let seeds = try nodes.addresses()
           let others = sources.map { NodeAddress(url: $0.node.url, name: $0.name) }
             .filter { other in !seeds.contains { $0.url == other.url } }

@@ -33,7 +33,7 @@ enum BackupList {
       ])
       if format == .json { Terminal.data(history.json.description) }
     }
-    // A URL that is folded cannot be copied.
+    // Print URLs without wrapping, so that they can be copied.
     if format == .table { for line in table.lines() { Terminal.data(line) } }
     for error in damage.dropLast() { Terminal.complain(error.failure.message) }
     if let last = damage.last { throw last }

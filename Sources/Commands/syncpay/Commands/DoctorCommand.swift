@@ -73,7 +73,8 @@ struct DoctorCommand: OperatorCommand {
       guard reports.contains(where: \.isReachable) else { throw CommandFailure.silent(view) }
       return (reports, view.members.count(where: \.isVoter))
     } catch let error as CommandFailure where error.reason == .usage {
-      // Other commands refuse nodes of two ledgers. If they have one name, that is a finding.
+      // Other commands refuse nodes of two ledgers. If both have the same cluster name, the doctor
+      // reports that instead.
       let reports = await NodeReport.all(
         of: try nodes.addresses(), client: client, within: .seconds(5))
       guard Set(reports.compactMap { $0.status?["cluster"]?.text }).count == 1 else { throw error }

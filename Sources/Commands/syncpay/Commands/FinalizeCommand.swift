@@ -49,7 +49,7 @@ struct FeatureLevels {
   /// Each member's name and level; no level if it does not reach that node.
   private let members: [(name: String, level: Int?)]
 
-  /// Reads an answer to `GET /status` or `GET /v1/members`; nil if it has no levels.
+  /// Reads a response to `GET /status` or `GET /v1/members`. Returns nil if it has no levels.
   init?(_ body: JSONDocument) {
     guard let log = body["feature_level"]?.integer else { return nil }
     self.log = log
@@ -66,7 +66,7 @@ struct FeatureLevels {
     self.init(status)
   }
 
-  /// The levels for people, with advice if the log's level can be raised.
+  /// The levels for display, with advice if the log's level can be raised.
   var sentence: String {
     let levels = members.map { "\($0.name) \($0.level.map { "\($0)" } ?? "unknown")" }
     let distinct = Set(members.map(\.level))

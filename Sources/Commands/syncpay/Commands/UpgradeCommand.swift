@@ -11,7 +11,7 @@ import HostFiles
 import PlainText
 import SegmentLog
 
-/// `syncpay upgrade`.
+/// The command `syncpay upgrade`.
 struct UpgradeCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "upgrade",
@@ -77,7 +77,7 @@ struct UpgradeCommand: OperatorCommand {
         + " \(lost.value), and chmod g+s for the directories that had it.")
   }
 
-  /// The group of each file and directory, also of segments in an archive.
+  /// Returns the group of each file and directory, also of segments in an archive.
   private static func groups(in directory: String, depth: Int = 2) -> [String: gid_t] {
     var found: [String: gid_t] = [:]
     for name in depth == 0 ? [] : (try? PosixFileSystem().list(directory)) ?? [] {

@@ -39,7 +39,7 @@ struct FeedOptions: ParsableArguments {
     try await client.closing { try await body($0, $0.events(prefix: prefix, types: types)) }
   }
 
-  /// The position after which the command begins.
+  /// Returns the position after which the command begins.
   func start(of feed: EventFeed) async throws(ClientError) -> EventPosition {
     after == "end" ? try await feed.end() : after.flatMap(EventPosition.init) ?? .start
   }

@@ -4,9 +4,9 @@ import Books
 struct PostgresColumn: Hashable {
   let table: String
   let name: String
-  /// Its type with its constraints.
+  /// The column's type with its constraints.
   let type: String
-  /// What the user lacks without it, as a clause.
+  /// What the user lacks without the column, as a clause.
   let loss: String
 
   static let details: PostgresColumn = PostgresColumn(
@@ -22,19 +22,20 @@ struct PostgresColumn: Hashable {
 
   var definition: String { "\(name) \(type)" }
 
-  /// Its value, from a row that was read from the JSON of an entry. The JSON omits a false flag.
+  /// The column's value, from a row that was read from the JSON of an entry. The JSON omits a false
+  /// flag.
   var value: String { type == Self.flagType ? "coalesce(\(name), false)" : name }
 
-  /// Whether a column of this type can take its values.
+  /// Returns whether an existing column of this type can store the values.
   func fits(_ present: Substring) -> Bool { type != Self.flagType || present == "boolean" }
 
-  /// The statement that adds it to its table.
+  /// Returns the statement that adds the column to its table.
   func addition(in schema: String) -> String {
     "ALTER TABLE \(schema).\(table) ADD COLUMN IF NOT EXISTS \(definition);"
   }
 
-  /// The statement that gives it its values in the rows that an earlier release has written. Nil if
-  /// such a release cannot have read an event with this field.
+  /// Returns the statement that gives the column its values in the rows that an earlier release has
+  /// written. Returns nil if such a release cannot have read an event with this field.
   func filling(in schema: String) -> String? {
     guard table == "entries", name == EntryField.force.name else { return nil }
     return "UPDATE \(schema).entries e SET force = true FROM \(schema).operations o"

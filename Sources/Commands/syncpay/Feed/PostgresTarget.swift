@@ -35,7 +35,7 @@ final class PostgresTarget: RelayTarget {
       + "\(schema).position, \(schema).operations, \(schema).entries"
   }
 
-  /// `psql` reads its files each time.
+  /// Does nothing, because `psql` reads its files on every run.
   func reload() {}
 
   private func failure(_ refusal: Psql.Refusal) -> CommandFailure {
@@ -104,10 +104,10 @@ final class PostgresTarget: RelayTarget {
     } catch let refusal as Psql.Refusal { throw failure(refusal) }
   }
 
-  /// Adds and fills the columns that an earlier release did not know. `present`: the types of the
-  /// tables' columns. `filled`: the columns of entries that the last writer has filled.
+  /// Adds and fills the columns that an earlier release did not know. `present` is the types of the
+  /// tables' columns. `filled` is the columns of entries that the last writer has filled.
   ///
-  /// If its role may not do that, or if it takes too long, the relay says so once and goes on.
+  /// If its role may not do that, or if it takes too long, the relay says so once and continues.
   private func complete(_ present: [Substring: Substring], filled: [JSONDocument]) async throws {
     for column in PostgresColumn.all {
       let type: Substring? = present["\(column.table).\(column.name)"]
@@ -211,7 +211,7 @@ final class PostgresTarget: RelayTarget {
             + " To go on without it, add --skip \(event)."
         )
       }
-      // As bytes: the database's encoding may be the cause.
+      // Store it as bytes, because the database's encoding may be why it was refused.
       try await psql.run(
         move(from: start, to: end) + """
           CREATE TABLE IF NOT EXISTS \(schema).skipped (
@@ -244,7 +244,8 @@ final class PostgresTarget: RelayTarget {
       """
   }
 
-  /// Before version 15, a number in the text of an interval has 32 bits.
+  /// Returns the statements that insert events. Before PostgreSQL 15, a number in an interval
+  /// literal is limited to 32 bits.
   private func insert(_ events: String) -> String {
     let (column, date) =
       missing.contains(.valueDate) ? ("", "") : (", value_date", ", (d->>'value_date')::date")

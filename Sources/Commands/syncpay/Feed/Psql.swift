@@ -5,9 +5,9 @@ import PlainText
 
 /// Runs scripts in a PostgreSQL database, through `psql`.
 struct Psql {
-  /// An error that would come again.
+  /// A database error that a retry would not fix.
   struct Refusal: Error {
-    /// Its SQLSTATE; empty if no connection was made.
+    /// The error's SQLSTATE, or empty if no connection was made.
     let state: String
     let message: String
 
@@ -15,10 +15,10 @@ struct Psql {
     var isAboutRows: Bool { ["09", "22", "23", "27", "44", "54", "P0"].contains(state.prefix(2)) }
   }
 
-  /// The beginnings of the SQLSTATEs that may pass: connections, a standby, conflicts, resources,
-  /// locks, shutdowns and time limits, the system.
+  /// The SQLSTATE prefixes of transient errors: connections, a standby, conflicts, resources,
+  /// locks, shutdowns, timeouts and system errors.
   private static let passingStates = ["08", "25", "40", "53", "55006", "55P03", "57", "58"]
-  /// Why a connection is refused for good. `psql` shows no SQLSTATE for that.
+  /// Why a connection is refused permanently. `psql` shows no SQLSTATE for that.
   private static let lastingCauses = [
     "authentication failed", "no password supplied", "does not exist", "pg_hba.conf",
     "permission denied", "not permitted to log in", ": invalid ", ":  invalid ",
@@ -43,7 +43,7 @@ struct Psql {
     self.url = url
   }
 
-  /// Any text as an expression.
+  /// Quotes any text as an SQL expression.
   static func literal(_ bytes: some Sequence<UInt8>) -> String {
     "convert_from(decode('\(Array(bytes).base64)', 'base64'), 'UTF8')"
   }

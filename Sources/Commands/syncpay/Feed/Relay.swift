@@ -5,7 +5,8 @@ import CommandKit
 import LedgerRecords
 import PlainText
 
-/// Reads pages of the feed, and hands them to a target until that or the cluster refuses for good.
+/// Reads pages of the feed, and hands them to a target until that or the cluster refuses
+/// permanently.
 struct Relay<Target: RelayTarget> {
   private let command: RelayCommand
   private let client: LedgerClient
@@ -13,13 +14,13 @@ struct Relay<Target: RelayTarget> {
   private let target: Target
   private let monitor: RelayMonitor
 
-  /// The cluster and the filters; nil until a node has answered.
+  /// The cluster and the filters, or nil until a node has responded.
   private var name: String?
   /// The end of the log at the start.
   private var end = EventSequence.zero
-  /// Nil until the target has said it, and after a failure.
+  /// The target's stored position, or nil until it has been read and after a failure.
   private var position: RelayPosition?
-  /// When the target has said it.
+  /// When the position was last read from the target.
   private var positionTime = ContinuousClock.now
   private var hadPosition = false
   private var isDone = false
@@ -68,7 +69,7 @@ struct Relay<Target: RelayTarget> {
     let (asked, start) = (delay.retryAfter ?? .zero, ContinuousClock.now)
     let pause = max(doubled * Double.random(in: 0.5...1), asked)
     Terminal.complain("\(delay.reason); next try in \(Int(pause / .milliseconds(1))) ms.")
-    // A new key or secret may be the cure.
+    // Reloading a key or a secret may fix the failure.
     while .now < start + (ReloadSignal.isPending ? asked : pause) {
       try await Task.sleep(until: min(start + pause, .now + .milliseconds(100)))
     }
@@ -106,7 +107,7 @@ struct Relay<Target: RelayTarget> {
     guard !ReloadSignal.isPending else { return }
     var start = stored
     start.rights = try rights(of: page, stored: stored.rights)
-    // An earlier relay had at most this page in progress.
+    // A relay of an earlier release may have delivered at most this page.
     start.plainIDsThrough = stored.plainIDsThrough ?? page.position.sequence
     let reached =
       start.moved(to: page.position) == stored
@@ -117,7 +118,7 @@ struct Relay<Target: RelayTarget> {
     if isDone { Terminal.note("position \(reached.next), done") }
   }
 
-  /// The target's position. Nil if it had none, and has now got its first.
+  /// Returns the target's position. If it has none, this stores the initial one and returns nil.
   private mutating func storedPosition(of name: String) async throws -> RelayPosition? {
     if let stored = try await target.position(of: name) {
       if !hadPosition, command.options.after != nil {
@@ -130,7 +131,7 @@ struct Relay<Target: RelayTarget> {
     guard !hadPosition else {
       throw CommandFailure(.refused, "the stored position was removed; start again to begin anew.")
     }
-    // Nothing is stored that a node refuses.
+    // Check the position with a node before storing it.
     let start = try await command.options.start(of: feed)
     let rights = try rights(of: try await feed.page(after: start, waits: false), stored: nil)
     try await target.begin(name, at: RelayPosition(after: start, rights: rights))
@@ -138,7 +139,8 @@ struct Relay<Target: RelayTarget> {
     return nil
   }
 
-  /// The rights to store. Throws if events or entries would be passed that the user may miss.
+  /// Returns the permissions to store with the position. Throws if they would make the relay skip
+  /// events or entries unnoticed.
   private func rights(of page: EventPage, stored: FeedRights?) throws(CommandFailure) -> FeedRights?
   {
     guard let rights = page.rights, rights != stored else { return stored }

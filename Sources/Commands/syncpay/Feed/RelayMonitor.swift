@@ -14,7 +14,7 @@ final class RelayMonitor: Sendable {
 
   private struct State {
     var position: EventPosition?
-    /// The end of the log, and when a node has said it, seconds since 1970.
+    /// The end of the log, and when a node has said it, in seconds since 1970.
     var end: (sequence: UInt64, time: Int)?
     var deliveredCount = 0, skippedCount = 0, failureCount = 0
 
@@ -35,7 +35,7 @@ final class RelayMonitor: Sendable {
 
   func noteFailure() { state.withLock { $0.failureCount += 1 } }
 
-  /// `place`: where the event is recorded.
+  /// Reports a skipped event. `place` says where it is recorded.
   func noteSkipped(_ event: EventPosition, reason: String, place: String) {
     state.withLock { $0.skippedCount += 1 }
     Terminal.complain("event \(event) is skipped, and recorded in \(place): \(reason).")

@@ -5,28 +5,29 @@ import LedgerRecords
 
 /// Where a relay delivers events. It also keeps the relay's position.
 protocol RelayTarget: AnyObject {
-  /// Whether what it stores is wrong without the entries.
+  /// Whether what the target stores is wrong without the entries.
   var needsEntries: Bool { get }
-  /// How a user gets a new position.
+  /// The instructions for resetting the position, for error messages.
   var wayToBeginAnew: String { get }
 
-  /// The stored position; nil if there is none. `feed` names the cluster and the filters.
+  /// Returns the stored position, or nil if there is none. `feed` names the cluster and the
+  /// filters.
   func position(of feed: String) async throws -> RelayPosition?
   /// Stores the first position.
   func begin(_ feed: String, at position: RelayPosition) async throws
   /// Delivers a page that follows `position`, or its first events, and returns the new position.
   /// After an error, the stored position says how far it got.
   func deliver(_ page: EventPage, after position: RelayPosition) async throws -> RelayPosition
-  /// Reads its files again. After an error it is unchanged.
+  /// Reads the target's files again. After an error it is unchanged.
   func reload() async throws
 }
 
 /// What a relay stores. Relays before 1.3.0 know only ``next``, and may have moved that alone.
 struct RelayPosition: Equatable {
   var after: EventPosition
-  /// The rights with which the events were read; nil if they are not known.
+  /// The permissions with which the events were read, or nil if they are not known.
   var rights: FeedRights?
-  /// The last event that a relay before 1.3.0 may have delivered; nil until that is worked out.
+  /// The last event that a relay before 1.3.0 may have delivered, or nil until that is worked out.
   var plainIDsThrough: EventSequence? = .zero
 
   var next: UInt64 { after.sequence.rawValue }
@@ -62,7 +63,7 @@ extension RelayPosition {
   }
 }
 
-/// A failure of a target that may pass.
+/// A transient failure of a target.
 struct RelayDelay: Error {
   let reason: String
   /// How long the target asks to wait.
@@ -70,14 +71,14 @@ struct RelayDelay: Error {
 }
 
 extension [EventPosition] {
-  /// Whether one of them is this event, by its position or its sequence.
+  /// Returns whether one of these positions identifies the event, exactly or by its sequence.
   func names(_ event: EventPosition) -> Bool {
     contains(event) || contains(EventPosition(event.sequence))
   }
 }
 
 extension CommandFailure {
-  /// A position belongs to its cluster and its filters.
+  /// Returns the error for a stored position that belongs to another cluster or other filters.
   static func otherFeed(_ stored: String, in place: String, cure: String) -> CommandFailure {
     CommandFailure(
       .refused,

@@ -38,7 +38,7 @@ struct WebhookOptions: ParsableArguments {
   var headerFile: String?
 }
 
-/// No message repeats a value: each may be a secret.
+/// Validates the options. Error messages never repeat a value, because it may be a secret.
 extension WebhookOptions {
   /// Fields that the relay or HTTP itself needs.
   private static let ownFields = [
@@ -47,7 +47,7 @@ extension WebhookOptions {
     "webhook-timestamp",
   ]
 
-  /// The receiver, named without its path, and what follows its host in the URL.
+  /// Returns the receiver, named without its path, and what follows its host in the URL.
   func receiver(_ url: String) throws(CommandFailure) -> (server: NodeAddress, target: String) {
     let end = url.firstRange(of: "://").map { scheme in
       url[scheme.upperBound...].firstIndex { "/?#".contains($0) } ?? url.endIndex

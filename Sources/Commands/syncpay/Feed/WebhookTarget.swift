@@ -10,13 +10,13 @@ import LedgerRecords
 
 /// Posts each event as a CloudEvent (1.0, structured mode) with a Standard Webhooks signature.
 final class WebhookTarget: RelayTarget {
-  /// Time for the receiver's answer.
+  /// The time for the receiver's response.
   private static let answerLimit = Duration.seconds(20)
 
   private let options: WebhookOptions
-  /// The path and the query may be a secret, so no message has them.
+  /// The receiver's address. Its path and query may be secret, so they appear in no message.
   private let receiver: (server: NodeAddress, target: String)
-  /// Identifies the receiver in the file.
+  /// A hash of the URL, which identifies the receiver in the state file.
   private let urlDigest: String
   private let skipped: [EventPosition]
   private let monitor: RelayMonitor
@@ -26,7 +26,7 @@ final class WebhookTarget: RelayTarget {
   private var cluster = ""
   private var hasWarnedOfLevel = false
 
-  /// What comes from files.
+  /// The connection settings and secrets that are loaded from files.
   private struct Link {
     let secrets: [SymmetricKey]
     let fields: [(name: String, value: String)]
@@ -49,7 +49,7 @@ final class WebhookTarget: RelayTarget {
     (self.options, self.skipped, self.monitor) = (options, skipped, monitor)
     receiver = try options.receiver(url)
     urlDigest = Digest256Hasher.digest(Array(url.utf8).span.bytes).hexadecimal
-    // It stays open and locked until the process ends.
+    // The lock file stays open until the process ends.
     let lock = open(options.state + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
     guard lock >= 0 else {
       throw CommandFailure(
@@ -140,8 +140,8 @@ final class WebhookTarget: RelayTarget {
     return reached
   }
 
-  /// `isMarked`: whether the id has the whole position. Otherwise an earlier version may have
-  /// delivered the event, under its sequence.
+  /// Delivers one event. With `isMarked`, its id is its whole position. Otherwise the id is its
+  /// sequence, under which an earlier version may have delivered it.
   private func deliver(_ event: ArraySlice<UInt8>, at position: EventPosition, isMarked: Bool)
     async throws
   {
@@ -167,8 +167,8 @@ final class WebhookTarget: RelayTarget {
     monitor.noteSkipped(position, reason: failure.reason, place: path)
   }
 
-  /// Nil if the receiver has taken the event. Otherwise why not, and whether the event may be the
-  /// cause.
+  /// Returns nil if the receiver has taken the event. Otherwise why not, and whether the event may
+  /// be the cause.
   private func post(_ body: [UInt8], id: String) async throws(CommandFailure) -> (RelayDelay, Bool)?
   {
     let (seconds, name) = (String(time(nil)), link.name)
@@ -217,7 +217,7 @@ final class WebhookTarget: RelayTarget {
       ("source", "urn:syncpay:" + cluster.queryEncoded),
       ("type", "syncpay.\(text("type")).\(text("status"))"), ("subject", text("transaction_id")),
       ("time", TimeText.text(nanoseconds: time)), ("datacontenttype", "application/json"),
-      // The extension compares as text.
+      // The CloudEvents sequence extension is compared as text.
       ("sequence", String((String(repeating: "0", count: 20) + String(sequence)).suffix(20))),
       ("position", position.description),
     ]

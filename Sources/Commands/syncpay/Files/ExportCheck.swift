@@ -20,12 +20,12 @@ struct ExportCheck: Sendable {
     return ExportIDs.operation(ofStep: payment.id).map { .id(Array($0)) }
   }
 
-  /// Whether payments may come from an export. A spreadsheet may have dropped its columns.
+  /// Returns whether payments may come from an export. A spreadsheet may have dropped its columns.
   static func concerns(_ payments: [ReadPayment]) -> Bool {
     payments.contains { $0.isExported || origin($0) != nil }
   }
 
-  /// The outcomes of the payments that must not be sent, by their places.
+  /// Returns the outcomes of the payments that must not be sent, by their places.
   func decided(_ payments: [ReadPayment]) async throws -> [Int: FileOutcome] {
     var places: [Origin: [Int]] = [:]
     for (place, payment) in payments.enumerated() {
@@ -43,8 +43,8 @@ struct ExportCheck: Sendable {
     return try await outcomes(of: places, in: payments)
   }
 
-  /// Of the rows whose own ids other operations have, those that are such operations: captures,
-  /// refunds, and payments with more than a file has.
+  /// Among the rows whose ids the ledger has with other contents, finds those that are exports of
+  /// those very operations, such as captures and refunds.
   func made(among reused: [Int], in payments: [ReadPayment]) async throws -> [Int] {
     let places = Dictionary(grouping: reused) { Origin.id(payments[$0].id) }
     return try await outcomes(of: places, in: payments).compactMap { place, outcome in
@@ -79,7 +79,7 @@ struct ExportCheck: Sendable {
     return Dictionary(uniqueKeysWithValues: made.map { ($0, .made(isRepeated: true)) })
   }
 
-  /// The rows that an export has for an operation; nil if the client may not read it.
+  /// Returns the rows that an export has for an operation, or nil if the client may not read it.
   private func steps(of origin: Origin) async throws -> [ExportRow]? {
     var sequence: UInt64?
     switch origin {

@@ -3,13 +3,13 @@ import LedgerRecords
 
 /// The ids in an export. An operation may have several rows: `ID/1` is its second step.
 struct ExportIDs {
-  /// The hashes of the ids of that form so far. A client may have chosen one too.
+  /// The hashes of the ids like `ID/1` so far. A client may have chosen such an id too.
   private var seen: Set<Int> = []
 
-  /// The id of a step of an operation.
+  /// Returns the id of a step of an operation.
   static func id(ofStep step: Int, of id: String) -> String { fitted(id, before: "/\(step)") }
 
-  /// The part of an id before the number of a step; nil if it has another form.
+  /// Returns the part of an id before the number of a step, or nil if it has another form.
   static func operation<Text: BidirectionalCollection<UInt8>>(ofStep id: Text) -> Text.SubSequence?
   {
     guard let slash = id.suffix(5).lastIndex(of: UInt8(ascii: "/")), slash != id.startIndex else {
@@ -19,7 +19,7 @@ struct ExportIDs {
     return !number.isEmpty && number.allSatisfy { $0 &- 0x30 < 10 } ? id[..<slash] : nil
   }
 
-  /// What a row is called if an earlier one has its id.
+  /// Returns the id for a row whose own id an earlier row already has.
   static func second(_ id: String, sequence: String) -> String {
     fitted(id, before: "~" + sequence)
   }
@@ -31,7 +31,8 @@ struct ExportIDs {
       + Digest256Hasher.digest(bytes.span.bytes).hexadecimal.prefix(32) + end
   }
 
-  /// The id for the next row. The first row keeps it, so it stays as earlier exports have it.
+  /// Returns the id for the next row. The first row keeps it, so it stays as earlier exports have
+  /// it.
   mutating func distinct(_ id: String, sequence: String) -> String {
     Self.operation(ofStep: id.utf8) == nil || seen.insert(id.hashValue).inserted
       ? id : Self.second(id, sequence: sequence)

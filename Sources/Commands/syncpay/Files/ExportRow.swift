@@ -26,7 +26,7 @@ struct ExportRow {
       }
     }
 
-  /// Each is empty if it is absent.
+  /// The row's texts, each empty if it is absent.
   private var id = "", sender = "", receiver = "", amount = "", currency = "", reference = ""
   private var seconds = "", sequence = "", node = "", type = "payment"
   private var valueDate = ""
@@ -41,7 +41,7 @@ struct ExportRow {
 
   private init() {}
 
-  /// A row of `GET /transactions`.
+  /// Creates a row of `GET /transactions`.
   init(_ row: JSONDocument) {
     func text(_ name: String) -> String { row[name]?.text ?? "" }
     (id, sender, receiver) = (text("transaction_id"), text("sender"), text("receiver"))
@@ -52,15 +52,15 @@ struct ExportRow {
     if let step = row["step"]?.integer { distinguish(step: step) }
   }
 
-  /// Gives it an id of its own.
+  /// Gives the row an id of its own.
   private mutating func distinguish(step: Int) {
     if step > 0 || isMember { id = ExportIDs.id(ofStep: step, of: id) }
   }
 
-  /// Gives it an id that no earlier row has.
+  /// Gives the row an id that no earlier row has.
   mutating func distinguish(from ids: inout ExportIDs) { id = ids.distinct(id, sequence: sequence) }
 
-  /// Whether a payment of a file is this row.
+  /// Returns whether a payment of a file is this row.
   func isMade(as payment: ReadPayment) -> Bool {
     [id, ExportIDs.second(id, sequence: sequence)].contains(payment[.transactionID])
       && [sender, receiver] == [payment[.sender], payment[.receiver]]
@@ -68,7 +68,7 @@ struct ExportRow {
       && [currency, ""].contains(payment[.currency]) && movesMoney
   }
 
-  /// Appends it as one line.
+  /// Appends the row as one line.
   func append(
     as form: FileForm, guardsFormulas: Bool, hasDates: Bool, hasForce: Bool, to bytes: inout [UInt8]
   ) {
@@ -102,7 +102,7 @@ struct ExportRow {
 }
 
 extension ExportRow {
-  /// The steps of an event of the feed with `entries=false`; none if it was rejected.
+  /// Returns the steps of an event of the feed with `entries=false`, or none if it was rejected.
   static func all(ofEvent text: ArraySlice<UInt8>) throws(JSONError) -> [ExportRow] {
     let bytes = text.span.bytes
     var (scanner, event, steps) = (JSONScanner(bytes), ExportRow(), [ExportRow]?.none)

@@ -31,6 +31,6 @@ struct FileOptions: ParsableArguments {
     _ = try reading()
   }
 
-  /// How the file is read.
+  /// Returns how the file is read.
   func reading() throws -> ReadingOptions { try file.reading(idPrefix: idPrefix) }
 }

@@ -10,10 +10,10 @@ struct FileSender: Sendable {
   let reader: Reader
   private let hasDates: Bool
   private var payer: BatchPayer
-  /// By their places in the file.
+  /// The outcomes that are known without sending, keyed by the row's position in the file.
   private var decided: [Int: FileOutcome] = [:]
 
-  /// `hasDates`: whether the payments have value dates, which lists of payments would ignore.
+  /// `hasDates` says whether the payments have value dates, which lists of payments would ignore.
   init(_ reader: Reader, hasDates: Bool) {
     (self.reader, self.hasDates) = (reader, hasDates)
     payer = BatchPayer(
@@ -23,7 +23,8 @@ struct FileSender: Sendable {
 
   /// Prepares for a pain.001. Throws if that must not be paid.
   mutating func check(transfers file: inout PaymentFile) async throws {
-    // A payment with metadata would raise the level, and so end the way back to an earlier version.
+    // A payment with metadata would raise the feature level, and so prevent a rollback to an
+    // earlier version.
     let level = try await reader.get("/v1/members")["feature_level"]?.integer ?? 0
     guard level >= FeatureLevel.accounts else {
       return Terminal.complain(
@@ -34,11 +35,11 @@ struct FileSender: Sendable {
     payer.sendsOperations = true
   }
 
-  /// Whether it sends operations, which take a node longer than plain payments.
+  /// Whether the sender sends operations, which take a node longer than plain payments.
   var sendsOperations: Bool { payer.sendsOperations }
 
-  /// The outcomes of the payments that need not be sent, by their places in a part. `rows`: their
-  /// positions in the file.
+  /// Returns the outcomes of the payments that need not be sent, by their places in a part. `rows`
+  /// are their positions in the file.
   func decided(in part: [ReadPayment], rows: [Int]) async throws -> [Int: FileOutcome] {
     var found: [Int: FileOutcome] =
       ExportCheck.concerns(part) ? try await ExportCheck(reader: reader).decided(part) : [:]
@@ -48,7 +49,8 @@ struct FileSender: Sendable {
     return found
   }
 
-  /// `rows`: the positions of the payments in the file. `first`: the position of the first node.
+  /// `rows` are the positions of the payments in the file. `first` is the position of the first
+  /// node.
   func pay(
     _ part: [ReadPayment], rows: [Int], startingAt first: Int = 0
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
@@ -81,7 +83,8 @@ struct FileSender: Sendable {
     return (payments, explained(outcomes), refusal)
   }
 
-  /// The node's advice to use a new id would pay a file twice that was paid without its dates.
+  /// Replaces the node's advice to use a new id, which would pay a file twice if it was first paid
+  /// without its dates.
   private func explained(_ outcomes: [FileOutcome]) -> [FileOutcome] {
     outcomes.map { outcome in
       guard hasDates, case .refused(_, isIDReused: true) = outcome else {

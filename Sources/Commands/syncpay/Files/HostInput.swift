@@ -11,7 +11,7 @@ final class HostInput {
   private let descriptor: Int32
   private let name: String
   private let opened: FileVersion
-  /// The offset at which a file begins; nil for a pipe or a terminal.
+  /// The offset at which a file begins, or nil for a pipe or a terminal.
   private let start: Int?
   /// What was read of a pipe to see its kind.
   private var first: [UInt8]?
@@ -29,12 +29,12 @@ final class HostInput {
 
   deinit { close(descriptor) }
 
-  /// The failure after a system call that has just set `errno`.
+  /// Returns the failure after a system call that has just set `errno`.
   private static func unreadable(_ name: String) -> FileFault {
     FileFault(file: name, "cannot be read: \(String(cString: strerror(errno))).")
   }
 
-  /// Length of a file; nil for a pipe.
+  /// The length of a file, or nil for a pipe.
   var byteCount: Int? { start.map { opened.byteCount - $0 } }
 
   var input: FileInput { FileInput(isPipe: start == nil, read: piece) }
@@ -58,7 +58,7 @@ final class HostInput {
     return piece
   }
 
-  /// Whether it is a pipe with XML, in any encoding.
+  /// Returns whether the input is a pipe with XML, in any encoding.
   func isPipeOfXML() throws(FileFault) -> Bool {
     guard start == nil else { return false }
     var bytes: [UInt8] = []
@@ -72,7 +72,8 @@ final class HostInput {
     return bytes.first(where: isSign) == UInt8(ascii: "<")
   }
 
-  /// The same bytes, so that they can be read several times: a pipe is copied to a temporary file.
+  /// Returns the same bytes, so that they can be read several times: a pipe is copied to a
+  /// temporary file.
   func whole() throws(FileFault) -> FileInput {
     guard start == nil else { return input }
     let advice = "Set TMPDIR to a directory with free space."

@@ -8,13 +8,14 @@ import PaymentFiles
 /// They are numbered by line. If the prefix was used for the same table before a row was inserted,
 /// payments that were made would get ids that are free.
 struct IDCheck: Sendable {
-  /// If so many of the first ids are unknown, the prefix is new.
+  /// If this many of the first ids are unknown, the prefix is new.
   static let probeCount = 256
 
   let reader: Reader
   let prefix: String
 
-  /// What the cluster knows of each id: nil for an unknown one. Nil if this client may not ask.
+  /// Returns what the cluster knows of each id: nil for an unknown one. Returns nil if this client
+  /// may not ask.
   func known(_ ids: [String]) async throws -> [JSONDocument?]? {
     var found: [JSONDocument?] = ids.map { _ in nil }
     var isForbidden: Bool = false
@@ -28,7 +29,8 @@ struct IDCheck: Sendable {
     return isForbidden ? nil : found
   }
 
-  /// Whether the cluster has ids that the file would get. Throws if one is another payment's.
+  /// Returns whether the cluster has ids that the file would get. Throws if one is another
+  /// payment's.
   func isInUse(by file: inout PaymentFile) async throws -> Bool {
     var isInUse = false
     var (last, askedCount) = (file.survey.greatestIDNumber, 0)

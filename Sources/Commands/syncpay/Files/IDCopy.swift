@@ -29,7 +29,7 @@ struct IDCopy {
         + " or payments may be made twice.")
   }
 
-  /// Why the prefix should not begin to be used; nil if it may.
+  /// Returns why the prefix should not begin to be used, or nil if it may.
   func objection(to file: PaymentFile) -> String? {
     guard file.survey.greatestIDNumber == 0, SpreadsheetIDs.isFragile(prefix: prefix) else {
       return nil

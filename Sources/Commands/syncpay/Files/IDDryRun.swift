@@ -5,28 +5,28 @@ import LedgerRecords
 /// Asks the cluster in dry runs what it knows of ids. That needs only the right to pay.
 struct IDDryRun: Sendable {
   enum Finding: Sendable {
-    /// No operation has the id, or this one cannot be asked for.
+    /// No operation has the id, or the client cannot check it.
     case unknown
-    /// The same payment has it.
+    /// The same payment already has the id.
     case same(FileOutcome)
-    /// Another operation has it.
+    /// A different operation already has the id.
     case other
 
     var isKnown: Bool { if case .unknown = self { false } else { true } }
   }
 
-  /// Most operations of a request.
+  /// The maximum number of operations of a request.
   private static let countMax = 1000
 
   let reader: Reader
 
-  /// Precondition: the operations have different ids.
+  /// Checks the operations' ids in dry runs. Precondition: the ids are distinct.
   func findings(_ operations: [[UInt8]]) async throws -> [Finding] {
     try await items(operations).map { $0.map(Self.finding) ?? .unknown }
   }
 
-  /// What a dry run says of each operation; nil if the nodes cannot be asked for it.
-  /// `isBrief`: the items need no id, no entries and no reason for a rejection.
+  /// Returns what a dry run says of each operation, or nil if the nodes cannot be asked for it.
+  /// `isBrief` means that the items need no id, no entries and no reason for a rejection.
   func items(_ operations: [[UInt8]], isBrief: Bool = false) async throws -> [JSONDocument?] {
     var (items, countMax) = ([JSONDocument?](), Self.countMax)
     // Brief items differ in little but their ids, so few must be parsed.

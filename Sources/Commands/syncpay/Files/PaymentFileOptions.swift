@@ -66,7 +66,7 @@ struct PaymentFileOptions: ParsableArguments {
     _ = try reading(idPrefix: nil)
   }
 
-  /// How the file is read. `idPrefix`: the value of `--ids`.
+  /// Returns how the file is read. `idPrefix` is the value of `--ids`.
   func reading(idPrefix: String?) throws -> ReadingOptions {
     if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
       throw ValidationError(
@@ -103,7 +103,7 @@ struct PaymentFileOptions: ParsableArguments {
 }
 
 extension DecimalMark: ExpressibleByArgument {
-  /// The mark by its name, or itself.
+  /// Parses a decimal mark from its name or from the character itself.
   package init?(argument: String) {
     self.init(rawValue: [".": "point", "dot": "point", ",": "comma"][argument] ?? argument)
   }

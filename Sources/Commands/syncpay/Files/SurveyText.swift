@@ -39,7 +39,7 @@ extension FileSurvey {
       })
   }
 
-  /// An object with the member `skipped`, if lines are.
+  /// Adds the field `skipped` to an object if any lines were skipped.
   func addingSkipped(to json: JSONDocument) -> JSONDocument {
     let lines: [JSONDocument] = skipped.map {
       ["line": .number("\($0.line)"), "reason": .string($0.reason)]
@@ -95,7 +95,7 @@ extension FileSurvey {
 }
 
 extension PaymentFile {
-  /// Prints what `--dry-run` shows. `ledger`: a further member in JSON.
+  /// Prints what `--dry-run` shows. `ledger` is a further member in JSON.
   mutating func showDryRun(_ format: OutputFormat, ledger: JSONDocument? = nil) throws(FileFault) {
     let (survey, first) = (survey, try next(countMax: 5))
     guard format == .table else {
@@ -140,7 +140,7 @@ extension PaymentFile {
 }
 
 extension ReadPayment {
-  /// A field as a node would record it.
+  /// Returns a field as a node would record it.
   fileprivate func shown(_ field: PaymentField) -> String {
     guard let draft = try? draft() else { return self[field].printable }
     return switch field {

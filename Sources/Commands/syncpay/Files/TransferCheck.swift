@@ -9,7 +9,8 @@ import PaymentFiles
 /// They come from its `MsgId`, and partly from the order of its payments. If a changed file has the
 /// `MsgId` of a paid one, payments that were made may get free ids, and new ones used ids.
 struct TransferCheck {
-  /// Most ids that are asked for beyond those of the file, and about most for all stems together.
+  /// The maximum number of ids beyond the file's own that are checked, for one stem and roughly for
+  /// all stems together.
   private static let beyondCount = (each: 256, all: 65_536)
 
   private let trial: IDDryRun
@@ -17,14 +18,16 @@ struct TransferCheck {
   private(set) var decided: [Int: FileOutcome] = [:]
   /// The stems that the file has more than once, and how often.
   private var sizes: [String: Int] = [:]
-  /// For each stem under which an earlier file may have had more payments, one that is not made.
+  /// For each id stem under which an earlier file may have had more payments, a payment of this
+  /// file that is still unpaid.
   private var open: [String: ReadPayment] = [:]
   private var isEarlierChecked = false
-  /// Whether the cluster knows one of its ids, and the first line with one that it does not know.
+  /// Whether the cluster knows one of the file's ids, and the first line with one that it does not
+  /// know.
   private var isKnown = false
   private var firstNewLine: Int?
 
-  /// Throws if the file must not be paid. Afterwards it is at its beginning.
+  /// Checks a file and rewinds it. Throws if it must not be paid.
   init(_ file: inout PaymentFile, asking reader: Reader) async throws {
     trial = IDDryRun(reader: reader)
     var count = 0
@@ -78,7 +81,7 @@ struct TransferCheck {
     if let found = try await known(Array(respelled.values)).min(by: { $0.line < $1.line }) {
       throw Self.fault(found, "had this payment, with the debtor's IBAN written in another way")
     }
-    // As 1.2.0 has paid it, and as it is paid below feature level 4.
+    // Also try the forms in which release 1.2.0 and feature levels below 4 record the payment.
     for isEarlier in [true, false] where !others.isEmpty {
       let forms = others.map {
         (isEarlier ? part[$0].earlier : part[$0]).operation(hasMetadata: false)
@@ -95,7 +98,8 @@ struct TransferCheck {
     }
   }
 
-  /// A payment without metadata is another one if it was made before this one was asked for.
+  /// Throws if an equal payment without metadata was made before this file requested it, because it
+  /// must then be a different one.
   private func requireNotOlder(_ payment: ReadPayment) async throws {
     let path = "/transactions/" + payment[.transactionID].queryEncoded
     let record = try await trial.reader.answer(
@@ -104,7 +108,7 @@ struct TransferCheck {
     guard let time = record?["timestamp"]?.nanoseconds, let day = payment.transfer?.day else {
       return
     }
-    // In the zone that is furthest ahead.
+    // Use the time zone that is furthest ahead of UTC.
     let made = TimeText.text(nanoseconds: time + 14 * 3_600_000_000_000).prefix(10)
     if made < day { throw Self.fault(payment, "was paid before \(day)") }
   }

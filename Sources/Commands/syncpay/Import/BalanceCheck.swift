@@ -18,10 +18,10 @@ struct BalanceCheck {
   /// A day with more stated balances is read as a trial balance.
   private static let singleCountMax: Int = 100
 
-  /// By day.
+  /// The expected balances, sorted by day.
   let stated: [StatedBalance]
   private let today: Day
-  /// For each account its positions in `stated`, ascending.
+  /// For each account its positions in `stated`, in ascending order.
   private var places: [AccountKey: [Int]] = [:]
   /// What the added rows change at each position since the account's previous one.
   private var changes: [Int128]
@@ -46,8 +46,8 @@ struct BalanceCheck {
     }
   }
 
-  /// The balances that differ from the ledger's with the added rows, by day. `missing`: accounts
-  /// that are known not to exist.
+  /// Returns the balances that differ from the ledger's with the added rows, by day. `missing`:
+  /// accounts that are known not to exist.
   func differences(asking reader: Reader, missing: Set<AccountKey> = []) async throws
     -> [Difference]
   {
@@ -96,7 +96,8 @@ struct BalanceCheck {
 }
 
 extension [BalanceCheck.Difference] {
-  /// For people. `isForecast`: the rows were not sent yet.
+  /// Describes the differences for the user. `isForecast` says that the rows have not been sent
+  /// yet.
   func lines(of count: Int, isForecast: Bool) -> [String] {
     let subject: String = isForecast ? "the ledger after the import" : "the ledger"
     guard !isEmpty else {

@@ -12,16 +12,17 @@ import PlainText
 /// limits. A dry run forgets the parts before it, so a `PaymentForecast` decides the rest.
 final class FileCheck {
   enum Purpose: Equatable {
-    /// The other rows are paid, so a rejected one moves nothing.
+    /// For `pay --file`: a rejected row moves nothing, and the other rows are still paid.
     case payment
-    /// Nothing is sent until all rows pass, so each is checked as if the earlier ones had.
+    /// For `import`: nothing is sent until all rows pass, so each is checked as if the earlier ones
+    /// were applied.
     case history(opensAccounts: Bool, mayForce: Bool)
   }
 
   /// What a dry run says of a row.
   fileprivate enum Verdict: Sendable {
     case new, made
-    /// The accounts in their present state would reject it.
+    /// The current state of the row's accounts would cause a rejection.
     case stoppedByAccount(OutcomeCode)
     case problem(code: String, reason: String)
   }
@@ -34,7 +35,7 @@ final class FileCheck {
   private let opensAccounts: Bool
   private var forecast: PaymentForecast
 
-  /// Afterwards the file is at its end.
+  /// Checks a file, and leaves it at its end.
   init(
     _ file: inout PaymentFile, _ sender: FileSender, purpose: Purpose, balances: BalanceCheck? = nil
   ) async throws {
@@ -70,7 +71,7 @@ final class FileCheck {
   /// The accounts that must be opened before the first row is sent.
   var accountsToOpen: [AccountKey] { opensAccounts ? [] : findings.opened }
 
-  /// All accounts of a file, and its first sender.
+  /// Returns all accounts of a file, and its first sender.
   private static func accounts(in file: inout PaymentFile) throws(FileFault)
     -> (Set<AccountKey>, first: AccountKey?)
   {

@@ -7,7 +7,7 @@ struct FileRows {
     var rows: [Int] = []
   }
 
-  /// Number of rows so far, wanted or not.
+  /// The number of rows so far, wanted or not.
   private(set) var readCount: Int = 0
   private let isWanted: (Int) -> Bool
 
@@ -16,7 +16,7 @@ struct FileRows {
     self.isWanted = isWanted
   }
 
-  /// Up to so many rows, which fit into one request; none at the end.
+  /// Returns up to this many rows, which fit into one request, or none at the end.
   mutating func next(_ countMax: Int, from file: inout PaymentFile) throws(FileFault) -> Part {
     var part: Part = Part()
     while part.rows.isEmpty,

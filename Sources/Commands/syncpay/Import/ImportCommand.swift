@@ -8,7 +8,7 @@ import PaymentFiles
 import PlainText
 import SegmentLog
 
-/// `syncpay import`.
+/// The command `syncpay import`.
 struct ImportCommand: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "import", abstract: "Import the history of another ledger.",

@@ -3,10 +3,10 @@ import SyncpayClient
 import PaymentFiles
 import PlainText
 
-/// Prints the results of an import: for people after each step, as JSON in one object at the end.
+/// Prints the results of an import: for display after each step, as JSON in one object at the end.
 struct ImportReport {
   private let format: OutputFormat
-  /// Nil if no balances are stated.
+  /// The number of expected balances, or nil if none were given.
   private let balanceCount: Int?
   private let distinctCount: Int
   private var json: JSONDocument

@@ -15,7 +15,7 @@ struct ImportSender {
   }
 
   private let sender: FileSender
-  /// Number of rows that this run has booked, and that it has found booked.
+  /// The number of rows that this run has booked, and that it has found booked.
   private(set) var counts: (made: Int, madeBefore: Int) = (0, 0)
   private(set) var failures: [Failure] = []
   /// Why not all rows have a definite outcome.

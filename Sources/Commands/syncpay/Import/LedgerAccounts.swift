@@ -3,7 +3,7 @@ import SyncpayClient
 import LedgerRecords
 import Books
 
-/// The present state of some accounts, and the rules that apply to them.
+/// The current state of some accounts, and the rules that apply to them.
 struct LedgerAccounts {
   struct Account: Equatable {
     var sums: AccountSums = AccountSums()
@@ -11,12 +11,12 @@ struct LedgerAccounts {
     var allowance: Allowance?
   }
 
-  /// A page of the list of accounts takes a node about as long as so many single reads.
+  /// A page of the list of accounts takes a node about as long as this many single reads.
   private static let pageCost: Int = 100
 
   private(set) var existing: [AccountKey: Account] = [:]
   private(set) var missing: Set<AccountKey> = []
-  /// Those that the client may not read.
+  /// The accounts that the client may not read.
   private(set) var hidden: Set<AccountKey> = []
 
   init(_ keys: Set<AccountKey>, asking reader: Reader) async throws {
@@ -62,8 +62,8 @@ struct LedgerAccounts {
     return pagesLeft >= 0
   }
 
-  /// The rules `accounts.open` and `accounts.overdraft`. `sender`: an account from which the client
-  /// may pay.
+  /// Returns the rules `accounts.open` and `accounts.overdraft`. `sender` is an account from which
+  /// the client may pay.
   static func rules(sender: AccountKey, asking reader: Reader) async throws
     -> (opensAccounts: Bool, allowsOverdrafts: Bool)
   {
@@ -116,6 +116,6 @@ extension LedgerAccounts.Account {
 }
 
 extension AccountKey {
-  /// The path of its resource.
+  /// The path of the account's resource.
   var path: String { "/v1/accounts/" + text.queryEncoded }
 }

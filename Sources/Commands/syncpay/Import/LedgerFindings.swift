@@ -21,9 +21,10 @@ struct LedgerFindings {
 
   /// The code of rows whose ids an earlier rejection has used up.
   static let usedUpCode: String = "id_used_up"
-  /// Most rows that are listed of a finding, and of one whose rows must each be corrected.
+  /// The maximum number of rows that a finding lists: in general, and if each row must be
+  /// corrected.
   private static let rowCountMax: (usual: Int, ids: Int) = (10, 10_000)
-  /// Most findings with one code that are printed for people.
+  /// The maximum number of findings with one code that are printed for display.
   private static let shownCountMax: Int = 100
 
   /// The rows that the ledger has already.
@@ -32,9 +33,9 @@ struct LedgerFindings {
   var forced: RowSet = RowSet()
   /// The rows that have a finding.
   private(set) var rejected: RowSet = RowSet()
-  /// The accounts that would be opened, ascending.
+  /// The accounts that would be opened, in ascending order.
   var opened: [AccountKey] = []
-  /// Number of accounts whose limits were not checked, because the client may not read them.
+  /// The number of accounts whose limits were not checked, because the client may not read them.
   var uncheckedCount: Int = 0
   private var order: [Key] = []
   private var all: [Key: Finding] = [:]
@@ -63,7 +64,7 @@ struct LedgerFindings {
     code == usedUpCode || code == OutcomeCode.idReused.name
   }
 
-  /// The findings and a summary, for people.
+  /// The findings and a summary, for display.
   var lines: [String] {
     var (lines, counts): ([String], [String: Int]) = ([], [:])
     for key in order {

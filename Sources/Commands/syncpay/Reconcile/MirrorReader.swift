@@ -7,10 +7,10 @@ import Reconciliation
 
 /// Reads the account that mirrors one at a bank.
 struct MirrorReader {
-  /// Most entries of one range of days.
+  /// The maximum number of entries of one range of days.
   private static let countMax = 2 * StatementFiles.countMax
-  /// So many ids of a proposal are looked up. A further one that is used is refused when it is
-  /// paid.
+  /// The maximum number of proposed ids that are looked up. If a later one is already used, it is
+  /// refused when it is paid.
   private static let lookupCountMax = 1000
   private static let unreadable = CommandFailure(.refused, "the node's answer has no entries.")
 
@@ -23,7 +23,8 @@ struct MirrorReader {
     self.consistency = ("consistency", consistency.rawValue)
   }
 
-  /// The currency with a code; without one, the account's only one.
+  /// Returns the currency with this code. Without a code, it returns the account's currency if
+  /// there is only one.
   func currency(_ given: String?) async throws -> Currency {
     let all = try await reader.get("/v1/currencies", [consistency])["currencies"]?.elements ?? []
     var code = given
@@ -44,13 +45,13 @@ struct MirrorReader {
 
   func waitForIndex() async throws { try await reader.waitForIndex([consistency]) }
 
-  /// The last days of all closings, ascending.
+  /// Returns the last days of all closings, in ascending order.
   func closings() async throws -> [Day] {
     let all = try await reader.get("/v1/periods", [consistency])["closings"]?.elements ?? []
     return all.compactMap { $0["through"]?.text.flatMap { Day(text: $0.utf8) } }.sorted()
   }
 
-  /// The wanted entries with these dates, and the balance before these dates.
+  /// Returns the wanted entries with these dates, and the balance before these dates.
   func movements(
     in currency: Currency, _ days: ClosedRange<Day>,
     where isWanted: (Movement) -> Bool = { _ in true }
@@ -100,7 +101,7 @@ struct MirrorReader {
     }
   }
 
-  /// The entries that were not compared, and that have the amount of a proposed payment.
+  /// Returns the entries that were not compared, and that have the amount of a proposed payment.
   func distantMovements(of result: Reconciliation, like proposal: Proposal) async throws
     -> [Movement]
   {

@@ -6,7 +6,7 @@ import PaymentFiles
 import PlainText
 import Reconciliation
 
-/// `syncpay reconcile`.
+/// The command `syncpay reconcile`.
 struct ReconcileCommand: OperatorCommand, FormattedCommand {
   static let formatOption = "--as"
   static let configuration = CommandConfiguration(
@@ -190,7 +190,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     }
   }
 
-  /// Returns what is withheld.
+  /// Writes the proposal's file, and returns the withheld entries.
   private func write(proposalOf result: Reconciliation, to path: String, _ ledger: MirrorReader)
     async throws -> [Proposal.Withheld]
   {

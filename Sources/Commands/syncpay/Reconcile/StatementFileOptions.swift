@@ -92,7 +92,7 @@ extension BankFileOptions.Fees: ExpressibleByArgument {}
 extension DateOrder: ExpressibleByArgument {}
 
 extension HostInput {
-  /// Reads a file or a pipe as a whole. A fault names it.
+  /// Reads a whole file or pipe, and adds its name to any error.
   static func reading<Value>(_ path: String, _ read: (FileInput) throws(FileFault) -> Value)
     throws(CommandFailure) -> Value
   {

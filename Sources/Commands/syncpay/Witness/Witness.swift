@@ -19,7 +19,7 @@ final class Witness: Sendable {
   private let signer: NoteSigner
   private let policy: String
   private let succession: [String]
-  /// The last cosigned checkpoint; nil before the first.
+  /// The last cosigned checkpoint, or nil before the first.
   private let known: Mutex<SignedNote?>
   /// What was reported since the last cosignature, so that it is said once.
   private let reported = Mutex<Set<String>>([])
@@ -40,7 +40,7 @@ final class Witness: Sendable {
     guard let seed else { throw CommandFailure(.refused, "\(keyPath) has no private key.") }
     guard let signer = NoteSigner(name: name, kind: .cosignature, seed: seed), !name.contains(",")
     else { throw CommandFailure(.usage, "--name must have no space, comma or plus sign.") }
-    // Without its last checkpoint, it would cosign any history.
+    // Without the witness's last checkpoint, it would cosign any history.
     guard
       !Files.mayExist(knownPath)
         || note.flatMap({ try? signer.key.time(ofSignatureUnder: $0) }) != nil
@@ -73,7 +73,7 @@ final class Witness: Sendable {
       ? Answer(409, "the nodes have signed two histories") : Answer(200, "no fork was proven")
   }
 
-  /// Answers `add-checkpoint`.
+  /// Handles a request to `add-checkpoint`.
   func add(_ text: String) -> Answer {
     guard let request = try? ConsistencyFile(parsing: text), request.path.count < 64,
       let checkpoint = try? Checkpoint(parsing: request.checkpoint.text)
