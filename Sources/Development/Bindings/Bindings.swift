@@ -6,7 +6,7 @@ import LedgerRecords
 /// `SYNCPAY_WRITE_DOCS` is set. Each language lists what its releases have named or typed in their
 /// own way. Any other field follows the rules, so a new one needs no change here.
 package enum Bindings {
-  /// The texts by their paths from the root of the repository.
+  /// The contents of the generated files, keyed by their paths in the repository.
   package static var files: [String: String] {
     [
       "tools/go/tables.go": GoBindings.text,
@@ -37,7 +37,7 @@ package enum Bindings {
     }
   }
 
-  /// In the order of their numbers, which begin at 0.
+  /// The types of postings, in the order of their numbers, which begin at 0.
   static var postingTypes: [String] { StepType.allCases.map(\.name) }
 
   /// The outcomes that an operation can have.

@@ -18,7 +18,7 @@ struct ResponseField {
   /// Whether every response has the member, perhaps as null.
   let isRequired: Bool
   let isNullable: Bool
-  /// A sentence, or empty.
+  /// The field's description, which may be empty.
   let text: String
 
   /// Whether every response has a value.

@@ -2,7 +2,7 @@ import LedgerRecords
 
 /// The tables and the types of responses, for the TypeScript client and for the console.
 enum ScriptBindings {
-  /// `required`: the fields that a release has declared as required. All others are optional, so
+  /// `required` is the fields that a release has declared as required. All others are optional, so
   /// that a program which makes such an object, as its tests may, still compiles.
   private struct Interface {
     let name: String
@@ -44,7 +44,7 @@ enum ScriptBindings {
     ]
   }
 
-  /// The lists that both have.
+  /// The lists that the TypeScript client and the console share.
   private static var lists: String {
     let codes: [String] = Bindings.outcomes.filter { $0 != .duplicate }.map(\.name)
     let all: [(text: String, name: String, values: [String])] = [

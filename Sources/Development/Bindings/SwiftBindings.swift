@@ -1,6 +1,6 @@
 /// Gives the Swift client's responses a property for each field that they do not store.
 enum SwiftBindings {
-  /// `own`: the fields that the type declares itself.
+  /// `own` is the fields that the type declares itself.
   private static var types: [(name: String, fields: [ResponseField], own: String)] {
     let sums: String = ResponseField.sums.joined(separator: " ")
     return [
@@ -55,7 +55,7 @@ enum SwiftBindings {
     case .spendingLimit: (type, read) = ("LedgerSpendingLimit?", "spendingLimit")
     case .flag:
       (name, type, read) = (words == "Force" ? "isForced" : "is" + words, "Bool", "bool == true")
-    // The property `json` has these.
+    // These fields are available through the property `json`.
     case .entries, .object, .objects: return ""
     }
     let (head, body): (String, String) = (

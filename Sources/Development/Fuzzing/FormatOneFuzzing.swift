@@ -26,8 +26,8 @@ enum FormatOneFuzzing {
     replay(batches[0], originalHash: hash)
   }
 
-  /// The converted batches before the first fault. Each is a valid batch that follows the one
-  /// before it.
+  /// Returns the converted batches before the first fault. Each is a valid batch that follows the
+  /// one before it.
   private static func read(_ segment: [UInt8]) -> [Batch] {
     guard let bytes = try? FileInMemory(name: "", bytes: segment).map("") else { return [] }
     var reader = FormatOneReader()
@@ -44,7 +44,7 @@ enum FormatOneFuzzing {
     return batches
   }
 
-  /// A batch that the ledger accepts leads back to the hash of its original.
+  /// Checks that a converted batch which the ledger accepts reproduces the hash of its original.
   private static func replay(_ batch: Batch, originalHash: Digest256) {
     var ledger = LedgerState(seed: 1)
     var outcomes: [Outcome] = []
@@ -70,8 +70,8 @@ enum FormatOneSeeds {
     return records.map(\.bytes) + [segment(batches + [([], 0)]).bytes, hardState(state)]
   }
 
-  /// The first segment of a log, and the hash of its last batch. Precondition: no batch has more
-  /// than 64 KiB of records.
+  /// Returns the first segment of a log, and the hash of its last batch. Precondition: no batch has
+  /// more than 64 KiB of records.
   static func segment(_ batches: [(records: [UInt8], count: Int)]) -> (
     bytes: [UInt8], hash: Digest256
   ) {
@@ -97,7 +97,7 @@ enum FormatOneSeeds {
     return (rechecked(file.bytes), hash)
   }
 
-  /// The segment with correct checks in its file header and its batch headers.
+  /// Returns the segment with correct checks in its file header and its batch headers.
   static func rechecked(_ segment: [UInt8]) -> [UInt8] {
     var bytes = segment
     var (start, byteCount) = (0, 96)
@@ -111,7 +111,7 @@ enum FormatOneSeeds {
     return bytes
   }
 
-  /// A hard state with one block that begins with `fields`, and has a correct check.
+  /// Returns a hard state with one block that begins with `fields`, and has a correct check.
   static func hardState(_ fields: [UInt8]) -> [UInt8] {
     let block = fields + repeatElement(0, count: 480 - fields.count)
     return block + digest(block[...]).bytes
@@ -125,7 +125,7 @@ enum FormatOneSeeds {
     return writer
   }
 
-  /// An LZ4 frame with one block that is not compressed.
+  /// Returns an LZ4 frame with one block that is not compressed.
   private static func stored(_ records: [UInt8]) -> [UInt8] {
     var writer = ByteWriter()
     writer.append(contentsOf: [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])

@@ -22,7 +22,7 @@ enum OperationFuzzing {
       operation.unstamped.stamped(Samples.stamp(1)) == writer.bytes,
       "an operation has exactly one encoding")
     RecordFuzzing.requireAccepted(writer.bytes)
-    // An answer has the amount that moved, so it cannot repeat a request for "all".
+    // A response has the amount that moved, so it cannot repeat a request for "all".
     let payments = operation.members.map {
       ($0 as? HoldOperation)?.payment ?? $0 as? PaymentOperation
     }

@@ -7,7 +7,7 @@ import Synchronization
 /// Fuzzing of the results of a segment. The input takes the place of a page in the results of a
 /// small ledger, with a correct check, and every entry and rejection is read.
 enum ResultsFuzzing {
-  /// Bytes of a page before its check.
+  /// The number of bytes of a page before its check.
   private static let contentByteCount = 4088
   private static let names = ["alice", "bob", "carol"]
   private static let segmentCount = 3
@@ -64,7 +64,7 @@ enum ResultsFuzzing {
     AccountKey(name: Array(name.utf8), currency: .usd)
   }
 
-  /// The first page of a file. Follows the specification, without the writer's code.
+  /// Returns the first page of a file. Follows the specification, without the writer's code.
   private static func page(_ input: [UInt8], digest: Digest256) -> [UInt8] {
     let content = Array((input + repeatElement(0, count: contentByteCount))[..<contentByteCount])
     let checked = digest.bytes + repeatElement(0, count: 8) + content
@@ -86,7 +86,7 @@ enum ResultsFuzzing {
   }
 }
 
-/// Files of results that are written at once, and never removed.
+/// An in-memory store of results files, which writes them immediately and never removes them.
 private final class ResultsInMemory: DerivedFileStorage {
   final class File: DerivedFile {
     let bytes = Mutex<[UInt8]>([])

@@ -25,7 +25,8 @@ extension ModelLedger {
     return nil
   }
 
-  /// The date of an operation: that of the first closing which takes it, or else an open day.
+  /// Returns the date of an operation. It is the date assigned by the first closing that covers the
+  /// operation, or else an open day.
   package func date(of sequence: UInt64) -> Day {
     let event = events[Int(sequence) - 1]
     if let date = event.operation?.valueDate { return date }

@@ -7,29 +7,29 @@ package import Ledger
 extension ModelLedger {
   /// A hold, a payment or a capture.
   package struct Step: Sendable {
-    /// Which of them it is.
+    /// Whether the step is a hold, a payment or a capture.
     package let type: StepType
     /// The sender and the receiver.
     package let accounts: [AccountKey]
-    /// What it reserved or moved, minor units.
+    /// What the step reserved or moved, in minor units.
     package var amount: Int128
-    /// What was captured or refunded of it.
+    /// What was captured or refunded of the step.
     package var used: Int128 = 0
-    /// Of a hold.
+    /// The state, if the step is a hold.
     package var state = HoldState.open
-    /// Of a hold that expires.
+    /// The timeout, if the step is a hold that expires.
     package var timeoutSeconds: Int64?
-    /// The stamp with which its timeout has started.
+    /// The timestamp with which its timeout has started.
     package var start: Stamp?
 
-    /// Nanoseconds since 1970, once the timeout has started.
+    /// The time of expiry in nanoseconds since 1970, once the timeout has started.
     package var deadline: Int64? {
       guard let start, let timeoutSeconds else { return nil }
       return start.latestNanoseconds + timeoutSeconds * 1_000_000_000
     }
   }
 
-  /// What was there before a change.
+  /// The value that a change has replaced, so that the change can be undone.
   enum Undo {
     case opening(AccountKey)
     case line(AccountKey)
@@ -51,7 +51,7 @@ extension ModelLedger {
     }
   }
 
-  /// Takes back the changes of the present operation.
+  /// Undoes the changes of the current operation.
   mutating func takeBack() {
     for change in undo.reversed() {
       switch change {
@@ -83,7 +83,7 @@ extension ModelLedger {
     return nil
   }
 
-  /// The step with this name. A rejected operation has left none.
+  /// Returns the step with this name. A rejected operation has left none.
   private func find(_ name: StepName) -> (id: StepID, step: Step)? {
     guard let first = firsts[name.id] else { return nil }
     let id = StepID(EventSequence(UInt64(first) + 1), member: name.member)
@@ -94,7 +94,7 @@ extension ModelLedger {
     prefixes?.contains { key.name.starts(with: $0) } ?? true
   }
 
-  /// Why a hold cannot be captured or voided.
+  /// Returns why a hold cannot be captured or voided.
   private func fault(of hold: Step?, _ scope: OperationScope?) -> Fault? {
     guard let hold, hold.type == .hold,
       covers(scope?.paying, hold.accounts[0]) || covers(scope?.capturing, hold.accounts[1])
@@ -105,7 +105,8 @@ extension ModelLedger {
     return codes[hold.state].map { ($0, nil) }
   }
 
-  /// The minor units that are asked of a step; nil if they have too many decimals.
+  /// Returns the requested amount in the minor units of a step's currency, or nil if it has too
+  /// many decimals.
   private func asked(_ amount: DecimalAmount?, of step: Step) -> Int128? {
     guard let text = amount?.text else { return step.amount - step.used }
     let decimals = step.accounts[0].currency.exponent

@@ -8,31 +8,31 @@ package import Ledger
 /// Tests and the simulator compare every outcome, entry and account with it. It shares nothing with
 /// `LedgerState` except the decoding of records.
 package struct ModelLedger {
-  /// An entry with the sums after it, minor units.
+  /// An entry with the sums after it, in minor units.
   package struct Line: Hashable, Sendable {
-    /// The event that made it.
+    /// The event that made the entry.
     package internal(set) var sequence: UInt64 = 0
-    /// What its step did.
+    /// What the entry's step did.
     package internal(set) var type = StepType.payment
-    /// The member of a group that made it.
+    /// The leg of a group that made the entry.
     package internal(set) var member: Int?
     /// The signed change of the balance.
     package internal(set) var change: Int128 = 0
-    /// Sum of the credits.
+    /// The sum of the credits.
     package internal(set) var received: Int128 = 0
-    /// Sum of the debits.
+    /// The sum of the debits.
     package internal(set) var sent: Int128 = 0
     /// What open holds have reserved for the account.
     package internal(set) var heldIn: Int128 = 0
     /// What open holds have reserved of its money.
     package internal(set) var heldOut: Int128 = 0
 
-    /// Received − sent.
+    /// The balance, which is received minus sent.
     package var balance: Int128 { received - sent }
 
     init() {}
 
-    /// The same facts of the ledger's entry.
+    /// Converts an entry of the real ledger, for comparison.
     package init(_ entry: Entry) {
       (sequence, type, member) = (entry.sequence.rawValue, entry.type, entry.step?.member)
       (change, received, sent) = (entry.change, entry.sums.received, entry.sums.sent)
@@ -40,9 +40,8 @@ package struct ModelLedger {
     }
   }
 
-  /// An account.
   package struct Account: Sendable {
-    /// All its entries.
+    /// All the account's entries.
     package internal(set) var lines: [Line] = []
     var floor = AccountFloor.byRule
     var ceiling: Int128?
@@ -51,12 +50,12 @@ package struct ModelLedger {
     var metadataSequence: UInt64 = 0
     var spending: Spending?
 
-    /// The sums after its last entry.
+    /// The sums after the account's last entry.
     package var last: Line { lines.last ?? Line() }
-    /// Minor units.
+    /// The balance in minor units.
     package var balance: Int128 { last.balance }
 
-    /// Whether the ledger has the same facts.
+    /// Returns whether the real ledger's account has the same values.
     package func agrees(with state: AccountState) -> Bool {
       let (sums, terms) = (state.sums, state.terms)
       return (sums.balance, sums.received, Int(sums.entryCount))
@@ -71,67 +70,65 @@ package struct ModelLedger {
 
   /// One event and its outcome.
   package struct Event: Sendable {
-    /// What a client asked for; nil for other kinds of events.
+    /// What a client asked for, or nil for other kinds of events.
     package let operation: ClientOperation?
-    /// The outcome.
     package internal(set) var code: OutcomeCode
     /// The field at fault, where the code does not say which.
     package internal(set) var faulty: FaultyField?
     /// The member that a group was rejected for.
     package internal(set) var member: Int?
-    /// Its corrected time, nanoseconds since 1970.
+    /// The event's corrected time, in nanoseconds since 1970.
     package internal(set) var time: Int64 = 0
-    /// The entries that it made.
+    /// The entries that the event made.
     package internal(set) var lines: [Line] = []
   }
 
   /// All events; element 0 has sequence 1.
   package internal(set) var events: [Event] = []
-  /// All accounts.
   package internal(set) var accounts: [AccountKey: Account] = [:]
-  /// Number of payments that were applied.
+  /// The number of payments that were applied.
   package internal(set) var appliedCount: UInt64 = 0
-  /// Number of payments that repeated an earlier one.
+  /// The number of payments that repeated an earlier one.
   package internal(set) var duplicateCount: UInt64 = 0
   var firsts: [TransactionID: Int] = [:]
   private var decimals: [String: Int] = [:]
-  /// By code, what has counted toward `balance_overflow`.
+  /// For each currency code, the total that has counted toward `balance_overflow`.
   package var turnovers: [String: Int128] = [:]
   private var mayOverdraw = true
   private var paymentsOpenAccounts = true
   /// All holds, payments and captures.
   package internal(set) var steps: [StepID: Step] = [:]
-  /// The holds among them that are open.
+  /// The open holds.
   package internal(set) var openHolds: Set<StepID> = []
   var openHoldsMax = 10_000_000
   private var voterCount: Int?
   /// The zone of the last closing or change of the rule.
   var zone = BookZone.utc
-  /// The event of the last change of that rule.
+  /// The event that last changed the rule for the time zone.
   var zoneSequence: UInt64 = 0
   /// The applied closings with their events.
   package internal(set) var closings: [(sequence: UInt64, closing: ClosePeriod)] = []
-  /// The stamp of the present batch, if timeouts may rest on it.
+  /// The timestamp of the current batch, if it is reliable enough to start timeouts.
   var clock: Stamp?
   /// The day of the current batch in UTC, and the latest era of any batch.
   var (today, era): (Int, UInt32) = (0, 0)
   /// The member that is being applied.
   var member: Int?
-  /// The changes of the present operation, for taking them back.
+  /// The changes of the current operation, for taking them back.
   var undo: [Undo] = []
-  /// The entries of the present operation.
+  /// The entries of the current operation.
   var lines: [Line] = []
 
-  /// An empty ledger.
+  /// Creates an empty ledger.
   package init() {}
 
-  /// The event with that sequence, or nil.
+  /// Returns the event with that sequence, or nil.
   package subscript(sequence: EventSequence) -> Event? {
     sequence > .zero && sequence.rawValue <= UInt64(events.count)
       ? events[Int(sequence.rawValue) - 1] : nil
   }
 
-  /// The first operation with an id, and its sequence. Nil if the id is unused.
+  /// Returns the first operation with an id, and its sequence. Returns nil if the id is unused.
   package func first(_ id: TransactionID) -> (sequence: EventSequence, event: Event)? {
     firsts[id].map { (EventSequence(UInt64($0) + 1), events[$0]) }
   }
@@ -204,7 +201,7 @@ package struct ModelLedger {
   private mutating func apply(_ content: any OperationContent, of whole: ClientOperation) -> Fault?
   {
     func fault(_ code: OutcomeCode) -> Fault? { code == .applied ? nil : (code, nil) }
-    /// The content as the type of its kind.
+    /// Returns the content as the type of its kind.
     func typed<Content: OperationContent>(_: Content.Type = Content.self) -> Content {
       guard let typed = content as? Content else { preconditionFailure("a kind has one type") }
       return typed
@@ -347,8 +344,8 @@ package struct ModelLedger {
     }
   }
 
-  /// Why an amount cannot be moved or held. If it can, it counts toward the turnover and the
-  /// spending limit.
+  /// Returns why an amount cannot be moved or held. If it can, it counts toward the turnover and
+  /// the spending limit.
   mutating func fault(
     from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool, isRefund: Bool = false
   )
@@ -392,7 +389,7 @@ package struct ModelLedger {
 }
 
 extension OperationContent {
-  /// Whether both are the same request.
+  /// Returns whether two operations are the same request.
   package func asks(as other: any OperationContent) -> Bool {
     (other as? Self)?.asRequested == asRequested
   }

@@ -1,9 +1,10 @@
 package import LedgerRecords
 package import Bytes
 
-/// Draws operations whose amounts and limits are of one size, so that every rule decides some.
+/// Generates random operations whose amounts and limits have a similar size, so that every rule
+/// rejects some of them.
 package enum RandomOperations {
-  /// An operation on accounts or on currencies, or `payment` with details.
+  /// Returns an operation on accounts or on currencies, or `payment` with details.
   package static func other(
     than payment: PaymentDraft, using random: inout SeededGenerator
   ) -> any OperationContent {
@@ -45,8 +46,8 @@ package enum RandomOperations {
     }
   }
 
-  /// A payment of the same size in a wide currency, or with a wide amount in a narrow one. Its
-  /// amount is often at a limit.
+  /// Returns a payment of the same size in a wide currency, or with a wide amount in a narrow one.
+  /// Its amount is often at a limit.
   package static func widened(_ payment: PaymentDraft, using random: inout SeededGenerator)
     -> PaymentDraft
   {
@@ -66,7 +67,8 @@ package enum RandomOperations {
     return (try? PaymentDraft(validating: request, rules: rules) { payment.id }) ?? payment
   }
 
-  /// A group that pays, and pays a fee of 0, if a condition on the sender holds before or after.
+  /// Returns a group that pays, and pays a fee of 0, if a condition on the sender holds before or
+  /// after.
   package static func conditional(_ payment: PaymentDraft, using random: inout SeededGenerator)
     -> GroupOperation
   {
@@ -83,7 +85,7 @@ package enum RandomOperations {
     return GroupOperation(members)
   }
 
-  /// The operation with a value date near `today`, or a closing with its id.
+  /// Returns the operation with a value date near `today`, or a closing with its id.
   package static func dated(
     _ operation: ClientOperation, today: Day, zones: [BookZone], using random: inout SeededGenerator
   ) -> ClientOperation {
@@ -97,8 +99,8 @@ package enum RandomOperations {
     return dated
   }
 
-  /// A hold, a capture, a void, a refund or a group. It refers to one of the `earlier` operations,
-  /// or to itself.
+  /// Returns a hold, a capture, a void, a refund or a group. It refers to one of the `earlier`
+  /// operations, or to itself.
   package static func referring(
     to earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
   ) -> any OperationContent {
@@ -121,8 +123,8 @@ package enum RandomOperations {
     return GroupOperation(members)
   }
 
-  /// A group of up to the most members, of which each is likely to be applied: refunds of earlier
-  /// groups, and small payments and holds.
+  /// Returns a group of up to the most members, of which each is likely to be applied: refunds of
+  /// earlier groups, and small payments and holds.
   private static func wide(
     _ earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
   ) -> GroupOperation {

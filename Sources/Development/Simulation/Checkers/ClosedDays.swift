@@ -7,7 +7,7 @@ import SegmentLog
 extension ModelLedger {
   /// Checks that the figures of closed days never change: no later event puts money into one, or
   /// gives an earlier event another of them. The dates are those of the calendar that nodes and
-  /// audits use, and must be the model's. `batches`: those that the model has applied.
+  /// audits use, and must be the model's. `batches` are those that the model has applied.
   func checkClosedDays(_ batches: [Batch]) throws(Violation) {
     var calendar = BookCalendar()
     /// The dates of the events that made entries.

@@ -11,11 +11,11 @@ import SegmentLog
 ///   connected to the leader and has announced it.
 /// - A checkpoint has the line of a level exactly if the log has that level at its batch.
 struct LevelSafety {
-  /// The feature that only the present version of a simulated node knows.
+  /// The feature that only the current version of a simulated node knows.
   static let trial = FeatureSet.Trial(line: "trial", level: FeatureLevel.current) {
     (try? TransferView($0, in: $1))?.currency == trialCurrency
   }
-  /// The currency whose payments need that level.
+  /// The currency whose payments need the level of the invented feature.
   static let trialCurrency = (try? Currency(iso4217: "CHF")) ?? .usd
 
   /// The log's level after each batch, by the batch's hash.
@@ -25,7 +25,7 @@ struct LevelSafety {
   /// The highest level in any log so far, committed or not.
   private(set) var highestLogged = FeatureLevel.first
 
-  /// A request that needs this level has reached a node.
+  /// Records that a request which needs this level has reached a node.
   mutating func request(_ level: Int64) { requested = max(requested, level) }
 
   /// Checks a batch that a node appends to its log. Returns the new level if the batch is new and

@@ -26,7 +26,8 @@ struct LiveHistory {
 
   func isRestored(_ host: SimulatedHost) -> Bool { restored.contains { $0 === host } }
 
-  /// A node has reported an outcome or granted a read. A majority must hold what it has applied.
+  /// Checks, when a node reports an outcome or grants a read, that a majority holds what the node
+  /// has applied.
   mutating func confirms(_ node: NodeID, at index: LogIndex, hash: Digest256) throws(Violation) {
     guard hasBegun, index > .zero else { return }
     confirmed.append((node, index, hash))

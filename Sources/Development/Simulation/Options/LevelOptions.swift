@@ -5,14 +5,14 @@ import Bytes
 package struct LevelOptions: Sendable {
   /// The feature level of the earlier version.
   package var earlierLevel: Int64 = FeatureLevel.current - 1
-  /// Machines that begin with the earlier version, permille.
+  /// The share of machines that begin with the earlier version, in permille.
   package var earlierPermille = 0
-  /// Payments that need the present feature level, permille.
+  /// The share of payments that need the current feature level, in permille.
   package var newPaymentPermille = 0
-  /// Share of an operator's steps in an upgrade that are a request to finalize it, permille.
+  /// The share of an operator's steps in an upgrade that are a request to finalize it, in permille.
   package var finalizePermille = 0
 
-  /// All machines run this version.
+  /// Creates options in which all machines run this version.
   package init() {}
 
   init(_ random: inout SeededGenerator) {

@@ -7,7 +7,7 @@ import SegmentLog
 
 extension World {
   /// Checks by true time that no hold has expired early in a batch that is committed now. Only
-  /// stamps with time servers as their reference promise anything about true time.
+  /// timestamps with time servers as their reference promise anything about true time.
   func checkExpiries(in batch: Batch) throws(Violation) {
     let records = batch.records
     var (cursor, sequence) = (RecordCursor(records.span.bytes), batch.header.firstSequence)

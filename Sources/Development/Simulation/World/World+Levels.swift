@@ -7,12 +7,12 @@ import SegmentLog
 
 /// Rolling upgrades: machines change their version while the world runs.
 ///
-/// An earlier version is the present code with a lower feature level, and the version of the peer
+/// An earlier version is the current code with a lower feature level, and the version of the peer
 /// protocol that belongs to it. An operator takes a machine back only while no log has a higher
 /// level. A leader may raise it in the next moment; the machine is then refused until it is
 /// upgraded again, at the latest when the faults end.
 extension World {
-  /// The features of a host's next process.
+  /// Returns the features of a host's next process.
   func features(of host: SimulatedHost) -> FeatureSet {
     var features = FeatureSet()
     features.level = host.level
@@ -22,7 +22,8 @@ extension World {
     return features
   }
 
-  /// An operator's next step in an upgrade. Returns false if there is none for this machine.
+  /// Returns an operator's next step in an upgrade. Returns false if there is none for this
+  /// machine.
   func continueUpgrade(at host: SimulatedHost) -> Bool {
     if levelRandom.chance(options.levels.finalizePermille) {
       guard host.process != nil, host.level >= FeatureLevel.levelRequests else { return false }
@@ -74,8 +75,8 @@ extension World {
     }
   }
 
-  /// Whether a host's version knows these operations. If it does, they count as a request for the
-  /// level that they need.
+  /// Returns whether a host's version knows these operations. If it does, they count as a request
+  /// for the level that they need.
   func accepts(_ requests: [ClientOperation], at host: SimulatedHost) -> Bool {
     let needed = requests.map(\.simulatedLevel).max() ?? FeatureLevel.first
     guard needed <= host.level else { return false }
@@ -83,8 +84,8 @@ extension World {
     return true
   }
 
-  /// Whether a host's version knows an operator's request. If it does, that counts as a request for
-  /// the level that it needs.
+  /// Returns whether a host's version knows an operator's request. If it does, that counts as a
+  /// request for the level that it needs.
   func accepts(_ request: OperatorRequest, at host: SimulatedHost) -> Bool {
     let needed = request == .raiseLevel(to: nil) ? FeatureLevel.current : request.featureLevel
     guard needed <= host.level else { return false }
@@ -94,7 +95,7 @@ extension World {
 }
 
 extension SimulatedHost {
-  /// The newest version of the peer protocol that its node supports.
+  /// The newest version of the peer protocol that the machine's node supports.
   var peerVersion: UInt16 {
     guard level < FeatureLevel.restoreMarks else { return PeerVersion.newest }
     guard level < FeatureLevel.longTexts else { return PeerVersion.results }
@@ -103,7 +104,7 @@ extension SimulatedHost {
 }
 
 extension ClientOperation {
-  /// The level that it needs in a world, where one currency is an invented feature.
+  /// The level that the operation needs in a world, where one currency is an invented feature.
   var simulatedLevel: Int64 {
     payment()?.currency == LevelSafety.trialCurrency ? LevelSafety.trial.level : featureLevel
   }

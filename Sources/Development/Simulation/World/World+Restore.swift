@@ -58,7 +58,8 @@ extension World {
     checkRecovery(of: restored, others: losesKeys ? [] : others)
   }
 
-  /// A prefix of the log that has the present members. If it is the whole log, nobody diverges.
+  /// Returns a prefix of the log that has the current members. If it is the whole log, nobody
+  /// diverges.
   private func drawBackup(of log: [Batch]) -> [Batch] {
     let first: Int = log.lastIndex { $0.membershipChange != nil } ?? 0
     return faultRandom.chance(200) ? log : Array(log[...faultRandom.number(first...log.count - 1)])
@@ -165,7 +166,7 @@ extension World {
     return restored.first(where: \.isOutdated).map { "restored node \($0.id.rawValue) is outdated" }
   }
 
-  /// A node has reported an outcome or granted a read.
+  /// Records that a node has reported an outcome or granted a read.
   func noteConfirmation(by host: SimulatedHost, _ process: SimulatedProcess) {
     let (index, hash) = (process.progress.applied.index, process.progress.appliedHash)
     checkAlways { () throws(Violation) in try liveHistory?.confirms(host.id, at: index, hash: hash)

@@ -8,7 +8,7 @@ struct BackupBenchmark: Sendable {
   private static let incrementCount = 3
 
   let settings: RestartSettings
-  /// A prefix that has no backup.
+  /// The URL of a bucket prefix that does not contain a backup yet.
   let url: String
 
   func run() async throws -> BenchSection {

@@ -125,7 +125,7 @@ struct CheckoutsBenchmark: Sendable {
     }
   }
 
-  /// Returns `count` if each request has applied so many operations.
+  /// Returns `count` if each request has applied this many operations.
   private func send(
     _ requests: [ByteBuffer], _ count: Int, over connection: RequestConnection
   ) async throws -> Int {

@@ -44,7 +44,7 @@ struct DatesBenchmark: Sendable {
       + #""receiver":"account-\#(number % settings.accounts)"}"#
   }
 
-  /// A day after all payments: undated ones are of today.
+  /// Returns a day after all payments: undated ones are of today.
   private func laterDay(_ number: Int) -> Day { .last + -(number % 1000) }
 
   private func balances(_ node: IndexedNode) async throws -> [Field] {
@@ -63,7 +63,7 @@ struct DatesBenchmark: Sendable {
     ]
   }
 
-  /// Each is of another day, because a node keeps the totals of the last ones.
+  /// Reads each trial balance for a different day, because a node caches the most recent totals.
   private func readTrialBalance(_ node: IndexedNode, number: Int) async throws -> Double {
     let line =
       "GET /v1/trial-balance?limit=10000&through=\(laterDay(number))"

@@ -110,7 +110,7 @@ struct FeedBenchmark: Sendable {
     return Double(paymentCount) / (ContinuousClock.now - start).seconds
   }
 
-  /// Milliseconds from the answers to single payments until their events reach a subscriber.
+  /// Milliseconds from the responses to single payments until their events reach a subscriber.
   private func delays(
     at node: NodeAddress, on group: MultiThreadedEventLoopGroup
   ) async throws -> [Double] {
@@ -159,7 +159,7 @@ private struct Subscriber {
   static let failure = CommandFailure(.refused, "a node has ended a stream.")
 
   let channel: any Channel
-  /// When its operations arrived.
+  /// When the stream's operations arrived.
   let arrivals: AsyncStream<ContinuousClock.Instant>
 
   /// Returns when the stream has begun.

@@ -6,7 +6,7 @@ import PlainText
 
 /// Measures `syncpay reconcile` from its start to its end, with one node.
 struct ReconcileBenchmark: Sendable {
-  /// What the two sides have to go by.
+  /// The information by which statement entries and ledger entries can be matched.
   private enum Evidence: String, CaseIterable {
     case references
     case equalAmounts = "references, equal amounts"
@@ -16,7 +16,7 @@ struct ReconcileBenchmark: Sendable {
   /// The entries cover 28 days from this one.
   private static let firstDay = Day(20_393)
 
-  /// On each side.
+  /// The number of entries in the statement, and also in the ledger.
   var entries = 100_000
   var daemon: String?
   var overrides: [String] = []
@@ -112,7 +112,7 @@ struct ReconcileBenchmark: Sendable {
 }
 
 extension Files {
-  /// `syncpay` beside a given `syncpayd`, or beside this program.
+  /// Finds `syncpay` beside the specified `syncpayd`, or else beside this program.
   static func client(beside daemon: String?) -> String {
     let directory = daemon?.split(separator: "/", omittingEmptySubsequences: false).dropLast()
     return directory.map { ($0 + ["syncpay"]).joined(separator: "/") } ?? sibling("syncpay")

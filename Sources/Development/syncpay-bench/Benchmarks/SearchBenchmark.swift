@@ -106,7 +106,7 @@ struct SearchBenchmark: Sendable {
     return fields
   }
 
-  /// New nodes with the index and without it take turns.
+  /// Measures a steady load alternately on new nodes with and without the index.
   private func steadyLoads() async throws -> [Field] {
     var (with, without) = ([(time: Double, lag: Double)](), [Double]())
     for _ in 0..<settings.rounds {
@@ -122,7 +122,7 @@ struct SearchBenchmark: Sendable {
     ]
   }
 
-  /// The p99 of single payments beside the load, and the lag of the index after it.
+  /// Returns the p99 of single payments beside the load, and the lag of the index after it.
   private func steadyLoad(_ overrides: [String]) async throws -> (time: Double, lag: Double) {
     try await IndexedNode.running(
       daemon: settings.node.daemon, overrides: settings.node.overrides + overrides

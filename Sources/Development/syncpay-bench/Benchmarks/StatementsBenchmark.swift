@@ -5,7 +5,7 @@ import PlainText
 
 /// Measures reads of the past, for an account that is in every payment and for a quiet one.
 struct StatementsBenchmark: Sendable {
-  /// Entries of the quiet account. They are spread evenly over the log.
+  /// The number of entries of the quiet account. They are spread evenly over the log.
   private static let quietEntryCount = 200
   private static let pageEntryCount = 100
 
@@ -13,7 +13,7 @@ struct StatementsBenchmark: Sendable {
 
   init(_ settings: StatementsCommand) { self.settings = settings }
 
-  /// Payments in a request. With small segments each request fills one.
+  /// The number of payments in a request. With small segments, each request fills a segment.
   private var listCount: Int { settings.segments.map { settings.payments / $0 } ?? 5000 }
   private var quietStep: Int { max(settings.payments / Self.quietEntryCount, 1) }
 

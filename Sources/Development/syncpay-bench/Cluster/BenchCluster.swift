@@ -24,8 +24,8 @@ struct BenchCluster: Sendable {
   struct Plan: Sendable {
     var count = 3
     var daemon: String?
-    /// Directory with configuration files `node1.json` and so on. Settings for identity, addresses
-    /// and data are replaced.
+    /// The directory with configuration files `node1.json` and so on. Settings for identity,
+    /// addresses and data are replaced.
     var configs: String?
     /// Whether the nodes use TLS with each other and with clients.
     var hasTLS = false
@@ -71,7 +71,7 @@ struct BenchCluster: Sendable {
       var settings = ["node.name": name, "cluster.name": clusterName]
       if plan.hasTLS { settings.merge(BenchTLS.settings(number, in: root)) { $1 } }
       if plan.checksKeys { settings["http.authentication"] = "optional" }
-      // The launcher asks a node there, without a certificate or a key.
+      // The launcher queries a node over its admin socket, which needs no certificate or key.
       if plan.hasTLS || plan.checksKeys { settings["admin.socket"] = "\(root)/\(name).sock" }
       let given = try plan.configs.map { try NodeFile.document(at: "\($0)/\(name).json") } ?? [:]
       let document = settings.reduce(given.setting(["node", "id"], to: .number("\(number)"))) {
@@ -128,7 +128,7 @@ struct BenchCluster: Sendable {
   func send(_ signal: Int32, to position: Int) { cluster.send(signal, to: files[position]) }
 
   /// Stops a node with SIGTERM and waits until the process has ended. Writing the snapshot of a
-  /// large ledger can take minutes. Returns the node's peak resident memory, bytes.
+  /// large ledger can take minutes. Returns the node's peak resident memory, in bytes.
   @discardableResult
   func end(_ position: Int) async throws -> Int {
     let file = files[position]
@@ -140,7 +140,8 @@ struct BenchCluster: Sendable {
     return try await most
   }
 
-  /// Peak resident memory of a node so far, bytes (proc(5), `VmHWM`). 0 if it cannot be read.
+  /// Returns the peak resident memory of a node so far, bytes (proc(5), `VmHWM`). 0 if it cannot be
+  /// read.
   func residentByteCountMax(_ position: Int) -> Int {
     cluster.pid(files[position]).map { ProcessState.residentByteCountMax(of: "\($0)") } ?? 0
   }
@@ -148,13 +149,13 @@ struct BenchCluster: Sendable {
   /// Process ids of the nodes that run.
   var pids: [pid_t] { files.compactMap(cluster.pid) }
 
-  /// Total size of the nodes' logs with all indexes, bytes.
+  /// The total size of the nodes' logs with all indexes, in bytes.
   var logByteCount: Int {
     files.flatMap { [$0.dataDirectory + "/log", $0.dataDirectory + "/ids"] }
       .reduce(0) { $0 + Files.byteCount(under: $1) }
   }
 
-  /// The number of the first node's files of results, and their bytes for each event in them.
+  /// The number of the first node's results files, and their bytes for each event in them.
   var resultsFields: [Field] {
     let folder = files[0].dataDirectory + "/results"
     let paths = Files.paths(under: folder).filter { $0.hasSuffix(".results") }
@@ -187,7 +188,7 @@ struct BenchCluster: Sendable {
     }
   }
 
-  /// Waits until all nodes answer, know the leader, and accept payments.
+  /// Waits until all nodes respond, know the leader, and accept payments.
   func waitUntilReady(on group: any EventLoopGroup) async throws {
     let nodes = files.compactMap { file in cluster.pid(file).map { (file, $0) } }
     try await refusing {
@@ -199,7 +200,7 @@ struct BenchCluster: Sendable {
     for address in addresses { try await NodeState.untilReady(address, on: group) }
   }
 
-  /// The position of the leader. During an election it waits for the next one.
+  /// Returns the position of the leader. During an election it waits for the next one.
   func leader(on group: any EventLoopGroup) async throws -> Int {
     let deadline = ContinuousClock.now + patience
     while ContinuousClock.now < deadline {

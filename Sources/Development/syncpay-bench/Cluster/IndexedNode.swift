@@ -26,13 +26,13 @@ struct IndexedNode: Sendable {
     }
   }
 
-  /// The same node over a connection of its own.
+  /// Opens a second connection to the same node.
   func other() async throws -> IndexedNode {
     let connection = try await RequestConnection.open(cluster.addresses[0], on: group.next())
     return IndexedNode(cluster: cluster, connection: connection, group: group)
   }
 
-  /// Makes the operations with these numbers in one list.
+  /// Submits the operations with these numbers in one batch request.
   func make(_ numbers: Range<Int>, _ operation: (Int) -> String) async throws {
     let list = "[" + numbers.map(operation).joined(separator: ",") + "]"
     let answer = try await connection.send("POST /v1/operations?entries=false", list)
@@ -40,7 +40,7 @@ struct IndexedNode: Sendable {
     else { throw CommandFailure(.refused, "not all operations were applied.") }
   }
 
-  /// Makes so many operations. Returns how many a second the index has taken, up to the last one.
+  /// Submits this many operations, and returns the rate per second at which they were indexed.
   func fill(_ count: Int, _ operation: (Int) -> String) async throws -> Double {
     let start = ContinuousClock.now
     for first in stride(from: 0, to: count, by: Self.listCount) {
@@ -58,7 +58,7 @@ struct IndexedNode: Sendable {
     return answer["gauges"]?["syncpay_" + name]?.double ?? 0
   }
 
-  /// The milliseconds of a request, and its answer.
+  /// Sends a request, and returns its duration in milliseconds and its response.
   func time(_ line: String, _ body: String = "") async throws -> (Double, answer: String) {
     let start = ContinuousClock.now
     let answer = try await connection.send(line, body)

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench backup`.
+/// The command `syncpay-bench backup`.
 struct BackupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "backup",

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench checkouts`.
+/// The command `syncpay-bench checkouts`.
 struct CheckoutsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "checkouts",
@@ -24,7 +24,7 @@ struct CheckoutsCommand: BenchCommand {
 
   @OptionGroup var node: NodeOptions
 
-  /// Checkouts in a list.
+  /// The number of checkouts in a batch request.
   var listCount: Int = 4000
   var accounts: Int = 20_000
   var pageCount: Int = 10_000

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench dates`.
+/// The command `syncpay-bench dates`.
 struct DatesCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "dates",
@@ -25,9 +25,10 @@ struct DatesCommand: BenchCommand {
   @OptionGroup var node: NodeOptions
 
   var isDated: Bool { !undated }
-  /// Requests for a balance.
+  /// The number of balance requests to measure.
   var samples: Int = 200
-  /// How long payments are timed alone, and at least beside trial balances.
+  /// How long payments are measured without other load. It is also the minimum time for which they
+  /// are measured beside trial balances.
   var seconds: Double = 3
 
   func validate() throws {

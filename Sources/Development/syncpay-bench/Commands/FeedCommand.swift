@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench feed`.
+/// The command `syncpay-bench feed`.
 struct FeedCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "feed",
@@ -24,7 +24,8 @@ struct FeedCommand: BenchCommand {
 
   @OptionGroup var node: NodeOptions
 
-  /// Lists of payments in the log before the measurements, and payments in each.
+  /// The number of batch requests that fill the log before the measurement, and the number of
+  /// payments in each.
   var listCount: Int = 250
   var listPayments: Int = 4000
   var replicas: Int = 3

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench operations`.
+/// The command `syncpay-bench operations`.
 struct OperationsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "operations",
@@ -20,7 +20,7 @@ struct OperationsCommand: BenchCommand {
 
   @OptionGroup var node: NodeOptions
 
-  /// Steps in a list; a multiple of six.
+  /// The number of steps in a batch request, which is a multiple of six.
   var steps: Int = 3000
   var accounts: Int = 10_000
 

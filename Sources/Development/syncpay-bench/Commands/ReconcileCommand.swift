@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench reconcile`.
+/// The command `syncpay-bench reconcile`.
 struct ReconcileCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reconcile", abstract: "Measure the reconciliation with a bank's statement.",

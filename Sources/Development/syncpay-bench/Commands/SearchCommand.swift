@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench search`.
+/// The command `syncpay-bench search`.
 struct SearchCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "search",
@@ -22,7 +22,7 @@ struct SearchCommand: BenchCommand {
 
   @OptionGroup var node: NodeOptions
 
-  /// Searches of each kind.
+  /// The number of searches of each kind.
   var samples: Int = 100
   /// The length of a run with a steady load, and its operations a second.
   var seconds: Double = 5

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `syncpay-bench statements`.
+/// The command `syncpay-bench statements`.
 struct StatementsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "statements",
@@ -21,7 +21,7 @@ struct StatementsCommand: BenchCommand {
   @OptionGroup var node: NodeOptions
 
   var accounts: Int = 10_000
-  /// Requests of each kind.
+  /// The number of requests of each kind.
   var samples: Int = 200
 
   func validate() throws {

@@ -4,7 +4,7 @@ import Bytes
 /// fees, and the next twentieth of the accounts are the shops.
 struct Checkout: Sendable {
   let customer: String
-  /// Its two operations as JSON.
+  /// The checkout's two operations as JSON.
   let hold, capture: String
 
   init(accounts: Int, _ random: inout SeededGenerator) {

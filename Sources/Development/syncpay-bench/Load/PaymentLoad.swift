@@ -1,7 +1,7 @@
 import ArgumentParser
 import Bytes
 
-/// What the payments of a load are like.
+/// The shape of the payments that a benchmark sends.
 enum PaymentLoad: String, ExpressibleByArgument, CaseIterable, Sendable {
   /// A random UUID as text, long names and a reference. One account is in half of all payments.
   case real
@@ -13,17 +13,17 @@ enum PaymentLoad: String, ExpressibleByArgument, CaseIterable, Sendable {
   /// Where the name of a real account has its eight digits.
   static let nameDigitsOffset = "customers/".utf8.count
 
-  /// The name of the account with a number.
+  /// Returns the name of the account with a number.
   func name(_ number: Int) -> String {
     guard self == .real else { return "account-\(100_000 + number)" }
     let digits = withUnsafeBytes(of: Self.digits(ofAccount: number).bigEndian) { Array($0) }
     return "customers/\(digits.hexadecimal)/wallet"
   }
 
-  /// A different one for each number.
+  /// Returns the digits of an account's name, which differ for each account number.
   static func digits(ofAccount number: Int) -> UInt32 { UInt32(number) &* 0x9e37_79b1 }
 
-  /// Two different accounts.
+  /// Draws two different accounts.
   func parties(among count: Int, _ random: inout SeededGenerator) -> (Int, Int) {
     let draw = random.next()
     let first = self == .real && draw & 1 == 0 ? 0 : Int(draw >> 2 & 0x3fff_ffff) % count

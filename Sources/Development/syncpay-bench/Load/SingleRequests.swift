@@ -10,14 +10,14 @@ import PlainText
 struct LoadCounts: Sendable {
   /// Payments answered with status 200.
   var acknowledged = 0
-  /// Payments without an answer, or answered with a 5xx status. They may or may not be in the log.
+  /// Payments without a response, or answered with a 5xx status. They may or may not be in the log.
   var inDoubt = 0
   /// Connections that ended while a payment was in progress, or could not be opened.
   var connectionErrors = 0
-  /// Number of answers with a status other than 200, by status.
+  /// The number of responses with a status other than 200, by status.
   var otherStatuses: [Int: Int] = [:]
 
-  /// Counts a request. `status`: nil if it got no answer.
+  /// Counts a request. `status` is nil if it got no response.
   mutating func add(status: Int?) {
     switch status {
     case 200?: acknowledged += 1
@@ -44,7 +44,7 @@ struct LoadCounts: Sendable {
 /// Result for one number of connections.
 struct LoadResult: Sendable {
   var counts = LoadCounts()
-  /// One for each run.
+  /// The measurements, with one element for each run.
   var runs: [LoadFigures] = []
   /// What a ``CoreMeter`` read after the runs.
   var cores: [Field] = []
@@ -59,7 +59,8 @@ extension [LoadFigures] {
 
 /// A load of single payments or reads over a fixed number of connections, without retries.
 struct SingleRequests: Sendable {
-  /// More at once could overflow the listen queue of a node.
+  /// The maximum number of connections that are opened at once. More could overflow a node's listen
+  /// queue.
   private static let connectAtOnceMax = 64
   private static let reconnectDelay = Duration.milliseconds(50)
 
@@ -70,11 +71,11 @@ struct SingleRequests: Sendable {
   var form = BatchForm.operation
   /// If not nil, the connections read a balance with this consistency instead of paying.
   var consistency: String?
-  /// If not nil, each such load makes the same payments.
+  /// If this is set, every load with the same value sends the same payments.
   var firstStream: UInt64?
 
-  /// Connects, warms up, measures all runs, and waits for the last answers. `pids`: the nodes, if
-  /// this process has started them.
+  /// Connects, warms up, measures all runs, and waits for the last responses. `pids` are the nodes,
+  /// if this process has started them.
   func measure(
     runs: Int = 1, seconds: Double, warmupSeconds: Double = 0, pids: [pid_t] = [],
     on group: any EventLoopGroup
@@ -93,7 +94,7 @@ struct SingleRequests: Sendable {
       Terminal.progress("http: \(connections) connections, run \(run) of \(runs) …")
       let ended = generator.ended
       try await Task.sleep(for: .seconds(seconds))
-      // A run without an answer would have no latencies.
+      // A run without a response would have no latencies.
       await generator.waitUntil(ended: ended + 1)
       result.runs.append(generator.takeFigures())
     }

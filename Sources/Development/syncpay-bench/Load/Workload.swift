@@ -4,7 +4,7 @@ import LedgerRecords
 import NIOCore
 import PlainText
 
-/// What clients pay, and what a cluster needs for that.
+/// The payments that a benchmark's clients send, and the cluster setup that they need.
 struct Workload: Sendable {
   let load: PaymentLoad
   let accounts: Int
@@ -13,12 +13,12 @@ struct Workload: Sendable {
   var hasFloors: Bool
   /// The clients' API key.
   var key: APIKeyText?
-  /// Whether it pays in ETH, with 18 decimals, instead of USD.
+  /// Whether the workload pays in ETH, with 18 decimals, instead of USD.
   var isWide = false
   /// What the key may do with the accounts.
   var roles = ["pay", "read:balance"]
 
-  /// `accounts`: nil for the load's usual number.
+  /// `accounts` is nil for the load's usual number.
   init(_ load: PaymentLoad, accounts: Int?, seed: UInt64) {
     var random = SystemRandomNumberGenerator()
     (self.load, self.seed, hasFloors) = (load, seed, load == .real)
@@ -31,14 +31,15 @@ struct Workload: Sendable {
     [.text("load", load.rawValue), .count("accounts", accounts), .flag("floors", hasFloors)]
   }
 
-  /// `plan` with what the load needs.
+  /// Returns `plan` with the settings that this workload needs.
   func completing(_ plan: BenchCluster.Plan) -> BenchCluster.Plan {
     var plan = plan
     (plan.hasTLS, plan.checksKeys) = (plan.hasTLS || load == .real, key != nil)
     return plan
   }
 
-  /// The requests of a new client. Without a `stream`, their ids are new, also after earlier runs.
+  /// Returns the requests of a new client. Without a `stream`, their ids are new, also after
+  /// earlier runs.
   func requests(to target: NodeAddress, as form: BatchForm, count: Int = 1, stream: UInt64? = nil)
     -> BatchRequests
   {
@@ -47,7 +48,7 @@ struct Workload: Sendable {
       seed: seed, stream: stream ?? .random(in: 0...UInt64.max), isWide: isWide)
   }
 
-  /// A request for the balance of the first account.
+  /// Returns a request for the balance of the first account.
   func read(from target: NodeAddress, consistency: String) -> ByteBuffer {
     let line = "GET /v1/accounts/\(load.name(0).queryEncoded)?consistency=\(consistency)"
     return ByteBuffer(string: BatchRequests.head(line, to: target, key: key?.text) + "\r\n")

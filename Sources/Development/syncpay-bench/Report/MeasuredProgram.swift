@@ -2,7 +2,7 @@ import ArgumentParser
 import BuildInfo
 import CommandKit
 
-/// Keeps figures of programs that are not optimized out of reports.
+/// Prevents measurements of unoptimized programs from appearing in reports.
 enum MeasuredProgram {
   /// Whether the running benchmark reports valid figures, as it does without `--toy`.
   @TaskLocal static var mustBeOptimized = false
