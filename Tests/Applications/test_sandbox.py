@@ -53,6 +53,10 @@ def test_holds_dates_closings_and_statements_follow_the_clock(year):
         advance(http, advance_seconds=5.5)
         path = f"/v1/accounts/ann/statement?from={year}-01-31&to={year}-02-01"
         assert http.get(path).json()["complete"]
+        words = "--account=ann", f"--from={year}-01-01", f"--to={year}-02-01", "--as=camt053"
+        statement = run(f"{BIN}/syncpay", "statement", *words, "--node", box.url)
+        assert f"<CreDtTm>{year}-02-01" in statement
+        assert "is a sandbox" in run(f"{BIN}/syncpay", "status", "--node", box.url)
 
 
 def test_an_invalid_move_is_refused_and_changes_nothing():
@@ -204,3 +208,18 @@ def test_the_command_fails_and_cleans_up_if_its_node_dies_or_its_port_is_taken(t
         assert "in use" in run(f"{BIN}/syncpay", "sandbox", "--port", port, status=1)
         os.kill(children(box.pid)[0], signal.SIGKILL)
         assert (box.wait(60), [*tmp_path.iterdir()]) == (1, [])
+
+
+def test_a_sandbox_whose_parent_has_already_ended_does_not_start():
+    script = '(while [ -e /proc/$$/exe ]; do sleep 0.1; done; exec "$0" sandbox --port 0) &'
+    said = run("sh", "-c", script, f"{BIN}/syncpay", start_new_session=True)
+    assert "its parent has ended" in said
+
+
+def test_a_forked_worker_does_not_keep_a_shared_sandbox_locked():
+    script = """import multiprocessing, sys, syncpay.testing as testing
+testing.TURN_SECONDS = 30
+with testing.fresh_ledger(url=sys.argv[1]): pool = multiprocessing.get_context("fork").Pool(1)
+with pool, testing.fresh_ledger(url=sys.argv[1]): print("my turn")"""
+    with sandbox() as box:
+        assert "my turn" in run(sys.executable, "-Bc", script, box.url)

@@ -213,6 +213,10 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
         operation = RandomOperations.dated(
           operation, today: Day(at: time), zones: [.utc], using: &random)
       }
+      if number % 11 == 10 {
+        let later = RandomOperations.following(earlier[number - 3], using: &random)
+        operation = ClientOperation(id: payment.id, later)
+      }
       if number % 23 == 22 { operation = earlier[number - 2] }
       earlier.append(operation)
       time += .random(in: 1...60_000_000, using: &random)

@@ -161,7 +161,9 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     }
     let missing = found.subtracting(documented).sorted()
     #expect(missing.isEmpty, "\(sections[0]): \(missing) not in the schema")
-    return documented.subtracting(found)
+    // Only a sandbox's reports have this field. Tests/Applications/test_sandbox.py checks them.
+    #expect(!found.contains("provenance.sandbox"))
+    return documented.subtracting(found).subtracting(["provenance.sandbox"])
   }
 
   @Test func `the table of exit statuses is the enum's cases`() throws {

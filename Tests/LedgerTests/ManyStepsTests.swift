@@ -78,7 +78,7 @@ extension LedgerState {
     var batches = RandomBatches(seed: seed)
     (batches.refers, batches.widens) = (true, seed % 2 == 1)
     var stepCountMax = 0
-    for number in 0..<60 {
+    for number in 0..<400 where number < 60 || stepCountMax < 64 {
       let records = try batches.next()
       var (cursor, operations) = (RecordCursor(records.span.bytes), [ClientOperation]())
       while let record = try cursor.next(in: records.span.bytes) {

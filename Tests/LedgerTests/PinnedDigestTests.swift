@@ -67,7 +67,7 @@ import Testing
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
     let later: Set<OutcomeCode> = [
       .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
-      .belowCaptured,
+      .belowCaptured, .aboveSpendingLimit, .amountChanged, .operationUnknown,
     ]
     #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)

@@ -64,7 +64,7 @@ struct StatementCommand: ParsableCommand {
     if var found = statement {
       try syncpay_audit.run { () throws(AuditError) in try log.addOriginalReferences(to: &found) }
       if days == nil { found.finish(at: end.hybridTime) }
-      (found.openHolds, found.isSandbox) = (holds.all, log.isSandbox)
+      (found.openHolds, found.sandboxTime) = (holds.all, log.isSandbox ? end.time : nil)
       statement = found
     }
     Terminal.endProgress()

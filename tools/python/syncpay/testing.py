@@ -117,6 +117,9 @@ def _turn(url: str) -> Iterator[None]:
     """
     port, deadline = max(httpx.URL(url).port or 0, 1024), monotonic() + TURN_SECONDS
     with socket.socket(type=socket.SOCK_DGRAM) as lock:
+        # A forked worker may outlive its test, and must not keep the lock.
+        if hasattr(os, "register_at_fork"):
+            os.register_at_fork(after_in_child=lock.close)
         while True:
             try:
                 lock.bind(("127.0.0.1", port))

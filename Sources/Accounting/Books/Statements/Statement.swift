@@ -45,8 +45,8 @@ package struct Statement: Sendable {
   /// belongs to another day, or a later one is dated before the period's end.
   package var hasBackdated: Bool = false
 
-  /// Whether the statement says that its ledger is a sandbox.
-  package var isSandbox: Bool = false
+  /// If the ledger is a sandbox, its current time in nanoseconds since 1970.
+  package var sandboxTime: Int64?
 
   /// What a reader should know if ``hasBackdated``.
   package static let backdatedNote: String =
@@ -145,7 +145,7 @@ package struct Statement: Sendable {
         "complete": byDate?.isFinal ?? (logEnd == nil),
       ]
       let dated: JSONMembers = byDate.map { ["dates": "value", "final": $0.isFinal] } ?? [:]
-      let kind: JSONMembers = isSandbox ? ["sandbox": true] : [:]
+      let kind: JSONMembers = sandboxTime.map { ["sandbox_time": TimeText.exact($0)] } ?? [:]
       return (members + dated + kind + (hasBackdated ? ["backdated": true] : [:])).bytes + [0x0a]
     }
   }

@@ -82,7 +82,8 @@ extension Statement {
   }
 
   private var title: String {
-    "Statement of \(account.text) in \(account.currency.code)" + (isSandbox ? " (sandbox)" : "")
+    "Statement of \(account.text) in \(account.currency.code)"
+      + (sandboxTime == nil ? "" : " (sandbox)")
   }
 
   private func page(of days: Range<Day>, isFinal: Bool) -> StatementPage {

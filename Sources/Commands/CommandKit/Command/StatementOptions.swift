@@ -93,7 +93,7 @@ package struct StatementOptions: ParsableArguments {
 
   /// Writes a statement to standard output.
   package func show(_ statement: Statement, as format: Statement.Format) throws(CommandFailure) {
-    let now = Int64(time(nil)) * 1_000_000_000
+    let now = statement.sandboxTime ?? Int64(time(nil)) * 1_000_000_000
     do {
       Terminal.data(
         lines: try statement.text(

@@ -49,12 +49,13 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
       try (found[name]?.elements ?? []).map(entry)
     }
     let format = form ?? (reading.nodes.format == .json ? .json : .table)
+    let sandboxTime: Int64? = found["sandbox_time"]?.text.flatMap { try? TimeText.nanoseconds($0) }
     if let days {
       let isFinal = found["final"]?.bool == true
-      return try options.show(
-        Statement(
-          of: key, days: days, isFinal: isFinal, opening: opening.balance, try entries("entries")),
-        as: format)
+      var dated: Statement = Statement(
+        of: key, days: days, isFinal: isFinal, opening: opening.balance, try entries("entries"))
+      dated.sandboxTime = sandboxTime
+      return try options.show(dated, as: format)
     }
     var statement = Statement(of: key, period: period, opening: opening)
     (statement.entries, statement.uncertain) = (try entries("entries"), try entries("uncertain"))
@@ -65,7 +66,8 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
       return hold
     }
     statement.hasBackdated = found["backdated"]?.bool == true
-    let now = Int64(time(nil)) * 1_000_000_000
+    statement.sandboxTime = sandboxTime
+    let now = sandboxTime ?? Int64(time(nil)) * 1_000_000_000
     let isComplete = found["complete"]?.bool ?? (period.upperBound <= now)
     statement.finish(at: isComplete ? .max : min(now, period.upperBound - 1))
     try options.show(statement, as: format)

@@ -36,6 +36,9 @@ struct StatusCommand: OperatorCommand {
       guard let reason = report.refusal?["reason"]?.text else { continue }
       Terminal.note("\(report.name) takes no payments: \(reason)".printable)
     }
+    if reports.contains(where: { $0.status?["sandbox"]?.bool == true }) {
+      Terminal.note("This ledger is a sandbox.")
+    }
     try Self.evaluate(reports, view)
   }
 

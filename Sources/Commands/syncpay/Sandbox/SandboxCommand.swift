@@ -44,6 +44,11 @@ struct SandboxCommand: OperatorCommand {
 
   func perform() async throws {
     let parent: Int32 = getppid()
+    // A process begins in its parent's session, or in one of its own. Otherwise its parent has
+    // already ended, and init has adopted it.
+    guard parent == 0 || [getpid(), getsid(parent)].contains(getsid(0)) else {
+      throw CommandFailure(.refused, "the sandbox did not start, because its parent has ended.")
+    }
     let nodes: SandboxProcesses = SandboxProcesses(
       try SandboxSocket(host: bind, port: port), settings: settings)
     _ = Interruption.onEnd { nodes.exit(0) }

@@ -251,6 +251,7 @@ extension APISchema {
         "open_holds": array(
           object("", ["entry": entry, "remaining": money]),
           "The holds that reserve money at the end; negative if it is the account's"),
+        "sandbox_time?": string("Present only in a sandbox, with its current time"),
         "backdated?": boolean("Present if value dates make the statement by date differ"),
         "held_unlisted": money, "dates?": word("", ["value"]),
         "final?": boolean("With dates=value: whether its days are closed"),

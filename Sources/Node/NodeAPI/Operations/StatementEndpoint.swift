@@ -36,9 +36,10 @@ extension Endpoint {
     let (count, read) = try await plan(of: key, from..<to, days, node)
     var answer = try await node.page(entryCount: min(count, statementCountMax)) {
       () async throws(HTTPProblem) in
-      let statement: Statement = try await read()
+      var statement: Statement = try await read()
       let created = node.wallNanoseconds()
-      let text = try await node.readFiles(for: .longRead) { _ in
+      if node.identity.isSandbox { statement.sandboxTime = created }
+      let text = try await node.readFiles(for: .longRead) { [statement] _ in
         Result { () throws(StatementError) in try statement.text(form.format, created: created) }
       }
       switch text {
