@@ -45,6 +45,7 @@ package final class FetchedFile: ByteSupply {
   package init(_ path: String, byteCount: Int, from origin: Origin, in room: FetchedFiles)
     throws(FileError)
   {
+    assert(byteCount > 0, "an empty file cannot be mapped")
     let start = mmap(nil, byteCount, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0)
     guard start != MAP_FAILED else { throw FileError(operation: .map, path: path, errno: errno) }
     (self.byteCount, self.origin, self.room) = (byteCount, origin, room)

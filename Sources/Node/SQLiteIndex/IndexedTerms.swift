@@ -92,6 +92,7 @@ struct TermRows {
 
   /// Precondition: events ascend, and each gets a term.
   mutating func begin(_ sequence: EventSequence) {
+    assert(starts.last?.sequence ?? 0 < Int(sequence.rawValue), "the events must ascend")
     starts.append((Int(sequence.rawValue), words.count))
   }
 

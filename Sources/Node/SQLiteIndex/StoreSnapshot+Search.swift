@@ -12,6 +12,7 @@ extension StoreSnapshot {
   package func candidates(
     for clauses: [[SearchTerm]], among events: inout Range<UInt64>, isAscending: Bool, countMax: Int
   ) throws -> [EventSequence] {
+    assert(!events.isEmpty, "there is nothing to search")
     let shift = IndexedTerms.spanShift
     let start = ((isAscending ? events.lowerBound : events.upperBound - 1) >> shift) << shift
     var (span, usable) = (events.clamped(to: start..<start + (1 << shift)), clauses)

@@ -76,6 +76,10 @@ extension LedgerState {
     prefixes: [[UInt8]], filter: AccountFilter, after cursor: AccountKey?, limit: Int,
     visitedCountMax: Int = 100_000
   ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
+    assert(
+      zip(prefixes, prefixes.dropFirst()).allSatisfy {
+        $0.lexicographicallyPrecedes($1) && !$1.starts(with: $0)
+      }, "the prefixes must be sorted and must not overlap")
     _ = accounts.arrange(atMost: .max)
     var page: [(key: AccountKey, state: AccountState)] = []
     var (visitedCount, last, next) = (0, 0, AccountKey?.none)

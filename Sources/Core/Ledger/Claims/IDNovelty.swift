@@ -23,6 +23,7 @@ package struct IDNovelty: BitwiseCopyable, Sendable {
   /// Returns whether no id is recorded twice, or before an event that takes it for absent.
   /// Precondition: there are fewer than 2^32 claims.
   package static func areConsistent(_ claims: [IDNovelty], seed: UInt64) -> Bool {
+    assert(claims.count <= Int(UInt32.max), "the number of a claim must fit into 32 bits")
     // A slot has the upper half of a hash, and a position in `claims` plus one. Zero is free.
     var slots = FlatStorage<UInt64>(repeating: 0, count: 2 * claims.count + 1)
     func home(_ hash: UInt64) -> Int { Int(((hash & 0xffff_ffff) * UInt64(claims.count)) >> 31) }

@@ -17,6 +17,7 @@ struct BlockLayout {
   /// Creates the layout for `count` records with a total of `byteCount` bytes. Precondition: there
   /// is at least one record.
   init(count: Int, byteCount: Int) {
+    assert(count > 0, "a batch without records has no blocks")
     let blockCount =
       byteCount > Self.dividedByteCountMax ? 1 : (byteCount - 1) / Self.byteCountUsual + 1
     recordsPerBlock = (count - 1) / blockCount + 1

@@ -25,6 +25,7 @@ package struct BatchPart: Sendable {
 
   /// Returns the range of an event's record. Precondition: it is one of ``events``.
   package func range(of sequence: EventSequence) -> Range<Int> {
+    assert(events.contains(sequence), "the event is in another block")
     let place = Int(sequence.rawValue - events.lowerBound.rawValue)
     return (place == 0 ? 0 : ends[place - 1])..<ends[place]
   }

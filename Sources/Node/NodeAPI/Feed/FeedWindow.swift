@@ -193,6 +193,7 @@ struct FeedWindow: Sendable {
   static func operations(
     at sequences: [EventSequence], from node: some AccountResource, for purpose: ReadPurpose
   ) async throws(ReadProblem) -> [DecidedOperation] {
+    assert(zip(sequences, sequences.dropFirst()).allSatisfy(<=), "the events must ascend")
     guard !sequences.isEmpty else { return [] }
     let records = try await node.readFiles(for: purpose) { reader in
       try sequences.map { Candidate.operation(try reader.operation(at: $0), isPlain: true) }

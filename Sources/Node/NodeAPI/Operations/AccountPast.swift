@@ -76,6 +76,7 @@ extension NodeResources {
   func sums(
     of key: AccountKey, after sequences: [EventSequence]
   ) async throws(HTTPProblem) -> [AccountSums] {
+    assert(zip(sequences, sequences.dropFirst()).allSatisfy(<=), "the events must ascend")
     let made: AccountHistory? = try await withLedger {
       $0.history(of: key, at: sequences.map { .sequence($0) })
     }

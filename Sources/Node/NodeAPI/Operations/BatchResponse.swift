@@ -36,6 +36,8 @@ package final class BatchResponse: Sendable {
 
   /// Precondition: there are elements. `run` has those that are not refused.
   init(_ run: OperationRun, refused: [Refused], for party: RequestParty, as content: BodyContent) {
+    assert(run.operations.count + refused.count > 0, "a batch request has elements")
+    assert(zip(refused, refused.dropFirst()).allSatisfy { $0.place < $1.place })
     (self.refused, self.run, self.content) = (refused, run, content)
     (reader, elementCount) = (party.with(.readBalances), run.operations.count + refused.count)
     var (parts, last, stepCount) = ([Part](), Part(elements: 0..<0, operations: 0..<0), 0)

@@ -14,6 +14,7 @@ final class LingeringClose: ChannelInboundHandler {
 
   /// Precondition: it is called on the channel's event loop, and everything written has been sent.
   static func begin(on channel: any Channel) {
+    channel.eventLoop.assertInEventLoop()
     channel.close(mode: .output, promise: nil)
     do { try channel.pipeline.syncOperations.addHandler(Self(), position: .first) } catch {
       channel.close(promise: nil)
