@@ -49,10 +49,10 @@ def test_an_increment_repairs_what_the_backup_has_lost(start):
     flip(segment)
     flip(cluster.files("log")[1])
     before = {path: path.read_bytes() for path in [listing, *segment.parent.iterdir()]}
-    assert "stays as it was" in back_up(cluster, status=1)
+    assert "was not changed" in back_up(cluster, status=1)
     assert all(path.read_bytes() == bytes for path, bytes in before.items())
     (cluster.directory / "hourly/checkpoint").write_text("")
-    assert "the next run then makes a whole backup" in back_up(cluster, status=1)
+    assert "the next run then makes a full backup" in back_up(cluster, status=1)
 
 
 def test_each_segment_comes_from_a_node_that_has_it_intact(start):

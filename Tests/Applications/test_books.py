@@ -299,9 +299,9 @@ def test_a_statement_and_an_export_say_where_their_log_ends(start, tmp_path):
         "--from=2020-01-01",
         f"--to={datetime.datetime.now(datetime.UTC).isoformat()}",
     )
-    eventually(lambda: "those so far" not in run(f"{BIN}/syncpay", "statement", node, *period))
+    eventually(lambda: "may still change" not in run(f"{BIN}/syncpay", "statement", node, *period))
     said = run(audit, "statement", backup, *period)
-    assert "those so far" in said and "the log ends at 20" in said
+    assert "may still change" in said and "the log ends at 20" in said
     unused = "statement", "--account=unused", *past
     assert run(audit, *unused, backup) == run(f"{BIN}/syncpay", *unused, node)
 

@@ -136,7 +136,7 @@ def test_only_the_stores_own_response_counts_as_stored(site, store):
             s.back_up(status=2, AWS_ENDPOINT_URL=seen.url, **BRIEF)
     s.back_up()
     with proxy(store, lambda one, go: answers[1] if "Range" in one.headers else go()) as seen:
-        assert "no whole answer" in s.back_up(status=2, AWS_ENDPOINT_URL=seen.url, **BRIEF)
+        assert "not a complete" in s.back_up(status=2, AWS_ENDPOINT_URL=seen.url, **BRIEF)
     assert len(s.histories()) == 1
 
 
@@ -216,7 +216,7 @@ def test_what_is_signed_is_saved_at_a_stop_and_without_a_majority(site):
     eventually(lambda: int(s.cluster.ask("/v1/checkpoint").text.split("\n")[1]) >= count)
     for n in 1, 2:
         s.cluster.kill(n)
-    assert "has what was signed" in s.back_up("--timeout=2", status=2)
+    assert "has all signed" in s.back_up("--timeout=2", status=2)
     assert s.restore()["events"] >= count
 
 
@@ -262,7 +262,7 @@ def test_credentials_are_renewed_before_they_expire_and_when_refused(site, store
         revoked.update(issued)
         s.cluster.pay("one")
         eventually(lambda: follower.sequence() == s.sequence())
-        assert len(issued) == 3 and "tried again" not in follower.said()
+        assert len(issued) == 3 and "Retrying" not in follower.said()
     tokens = [form["WebIdentityToken"][0] for form in forms]
     assert kind == "process" or tokens == ["first+token", "first+token", "second"]
 

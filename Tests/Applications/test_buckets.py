@@ -385,7 +385,7 @@ def test_a_restore_until_lists_what_it_leaves_out(kind, site):
         last = max(s.cluster.directory.glob("hourly/log/*"))
         last.write_bytes(last.read_bytes()[:-9])
     s.restore(status=1)
-    assert "may have one" in s.restore(words[0], status=1)
+    assert "may contain a period closing" in s.restore(words[0], status=1)
     assert "only up to event" in s.restore("--until=2200-01-01", status=1)
     assert s.restore(words[0], "--reopen-periods")["left_out"]["unread"]
     s.restore(*words, "--reopen-periods", status=1)
@@ -645,7 +645,7 @@ def test_mistakes_get_a_clear_answer(site, store):
     with socket.create_server(("127.0.0.1", 0)) as frozen:
         url = f"http://127.0.0.1:{frozen.getsockname()[1]}"
         words = "backup", "--list", s.url, "--timeout=0.2"
-        assert "no answer in time" in s.run("syncpay", *words, status=2, AWS_ENDPOINT_URL=url)
+        assert "no response in time" in s.run("syncpay", *words, status=2, AWS_ENDPOINT_URL=url)
     nowhere = {"AWS_ENDPOINT_URL": f"http://{free_address()}", "AWS_MAX_ATTEMPTS": "1"}
     assert "connection refused" in s.back_up(status=2, **nowhere)
     assert "hunter2" not in s.back_up(status=64, AWS_ENDPOINT_URL="http://me:hunter2@127.0.0.1:1")

@@ -437,7 +437,7 @@ def test_metrics_and_the_doctor_report_an_index_that_does_not_go_on(start):
     folder.write_text("in the way")
     cluster.restart()
     eventually(lambda: cluster.metric("index_stopped"))
-    assert cluster.metric("index_lag_events") > 0 and "does not go on" in cluster.doctor()[1]
+    assert cluster.metric("index_lag_events") > 0 and "indexing has stalled" in cluster.doctor()[1]
     folder.unlink()
     eventually(lambda: cluster.metric("index_stopped") == cluster.metric("index_lag_events") == 0)
 

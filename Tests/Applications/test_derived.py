@@ -89,7 +89,7 @@ def test_missing_results_are_restored_while_the_node_serves(count, start):
     eventually(lambda: cluster.metric("results_lost_files") == 0)
     assert all(path.read_bytes() == whole for path, whole in files.items())
     assert probe()[0] == before[0]
-    assert "a file was damaged or missing" in cluster.doctor()[1]
+    assert "a file was corrupted or missing" in cluster.doctor()[1]
 
 
 def test_a_rebuild_of_ids_asks_for_all_its_damaged_results_at_once(start):
@@ -103,7 +103,7 @@ def test_a_rebuild_of_ids_asks_for_all_its_damaged_results_at_once(start):
             file.write(bytes(path.stat().st_size))
     eventually(lambda: cluster.ask("/v1/operations/0%2F7").is_success)
     eventually(lambda: probe() == before)
-    assert cluster.said().count("ids is missing or damaged") < 6
+    assert cluster.said().count("ids is missing or corrupted") < 6
 
 
 @pytest.mark.slow
@@ -137,4 +137,4 @@ def test_a_replay_shows_its_progress_ends_at_a_signal_and_goes_on(start):
     max(cluster.files("ids"), key=lambda path: path.stat().st_size).unlink()
     cluster.start(0)
     with slowed(cluster.processes[0]):
-        assert "file of old ids" in eventually(progress)["error"]
+        assert "file of old transaction ids" in eventually(progress)["error"]

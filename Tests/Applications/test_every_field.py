@@ -230,7 +230,7 @@ def test_every_output_has_every_field_of_an_entry(cluster, entries, database, re
     relay.once(node, "--to", database.url)
     check("postgres", "rolled back", database.rows("SELECT * FROM syncpay.entries"))
     database.execute("ALTER TABLE syncpay.entries ALTER force TYPE text")
-    assert "a column of your own" in relay.once(node, "--to", database.url)
+    assert "was not created by the relay" in relay.once(node, "--to", database.url)
 
     script = f"""if True:
         import json, pyarrow.parquet

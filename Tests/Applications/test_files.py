@@ -79,7 +79,7 @@ FORMS = {
         ),
         WITHOUT_IDS,
     ),
-    "without a header": (
+    "if there is no header": (
         bare,
         WITHOUT_IDS + " --column=receiver=1 --column=amount=2 --column=reference=3",
     ),

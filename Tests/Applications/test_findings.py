@@ -6,12 +6,12 @@ from conftest import BIN, eventually, flip, run
 def test_repaired_damage_is_still_reported_after_a_restart(start):
     cluster = start(3, "segment.bytes_max=65536", "scrub.pause_seconds=1")
     cluster.fill(4)
-    assert "damaged" not in cluster.doctor()[1]
+    assert "corrupted" not in cluster.doctor()[1]
     flip(cluster.files("log")[1])
     eventually(lambda: "a sealed segment is repaired" in cluster.said())
     assert cluster.metric(r'damage_found_total\{part="log"}') == 1
     cluster.restart()
-    assert "a file was damaged" in cluster.doctor()[1]
+    assert "a file was corrupted" in cluster.doctor()[1]
 
 
 def test_an_index_that_meets_damage_names_the_segment_to_the_operator_alone(start):
@@ -20,11 +20,11 @@ def test_an_index_that_meets_damage_names_the_segment_to_the_operator_alone(star
     cluster.settle()
     flip(segment := cluster.files("log")[1])
     (cluster.directory / "node0/index/books.sqlite").unlink()
-    eventually(lambda: "the index does not go on" in cluster.said())
-    assert f"reason=segment {segment.name} is damaged or missing [" in cluster.said()
+    eventually(lambda: "indexing has stalled" in cluster.said())
+    assert f"reason=segment {segment.name} is corrupted or missing [" in cluster.said()
     answer = cluster.ask("/v1/periods", waits=False).json()
     assert answer["code"] == "index_building" and segment.name not in answer["error"]
-    assert "does not go on: its log says why" in answer["error"]
+    assert "indexing has stalled: the node's log says why" in answer["error"]
 
 
 def test_an_absent_archive_is_no_damage_and_is_not_copied_back(start, tmp_path):
@@ -50,7 +50,7 @@ def test_an_absent_archive_is_no_damage_and_is_not_copied_back(start, tmp_path):
     eventually(lambda: cluster.ask("/status").json()["scrub"]["passes"] > passes + 1)
     assert all(path.is_symlink() for path in links)
     status, findings = cluster.doctor()
-    assert status == 1 and "out of reach" in findings and "damaged" not in findings
+    assert status == 1 and "not accessible" in findings and "corrupted" not in findings
     # One file that a mounted archive lacks is damage.
     (tmp_path / "away").rename(archive)
     links[-1].readlink().unlink()
@@ -77,6 +77,6 @@ def test_the_disk_is_watched_also_without_a_reserve(start):
 def test_over_a_socket_the_doctor_distinguishes_guarded_peers_from_dead_ones(guarded):
     cluster = guarded(3)
     eventually(lambda: cluster.cluster.doctor(f"unix:{cluster.socket}")[0] == 0)
-    assert "was not examined" in cluster.cluster.doctor(f"unix:{cluster.socket}")[1]
+    assert "could not be examined" in cluster.cluster.doctor(f"unix:{cluster.socket}")[1]
     cluster.cluster.kill(2)
-    eventually(lambda: "does not answer" in cluster.cluster.doctor(f"unix:{cluster.socket}")[1])
+    eventually(lambda: "does not respond" in cluster.cluster.doctor(f"unix:{cluster.socket}")[1])

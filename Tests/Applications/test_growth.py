@@ -19,7 +19,7 @@ def test_a_full_filter_is_reported_only_if_ids_need_it_and_forgets_none(start):
             )
             cluster.pay(*ids)
         assert cluster.metric("id_filter_full_seconds") == 0
-        assert ("filter of ids is full" in cluster.doctor()[1]) == (version == "4")
+        assert ("filter of transaction ids is full" in cluster.doctor()[1]) == (version == "4")
         cluster.restart()
         for first in range(0, len(sent), 2000):
             cluster.pay(*sent[first : first + 2000])

@@ -54,7 +54,7 @@ def test_empty_nodes_wait_for_one_that_reads_its_log(start):
         for n in 1, 2:
             cluster.start(n)
         assert stays_empty(cluster, 1, 2)
-        assert "Wait for it" in cluster.doctor()[1]
+        assert "Wait until it" in cluster.doctor()[1]
     eventually((cluster.directory / "node1/ledger-elsewhere").exists)
 
 
@@ -115,7 +115,7 @@ def test_the_doctor_finds_two_leaders_after_a_forced_start(start):
         cluster.start(n)
     eventually(lambda: cluster.is_ready(cluster.urls[1]))
     status, findings = cluster.doctor()
-    assert status == 1 and "each with a ledger of its own" in findings
+    assert status == 1 and "each the leader of a separate ledger" in findings
     nodes = [f"--node={url}" for url in cluster.urls]
     assert "ledger of only one" in run(f"{BIN}/syncpay", "backup", cluster.directory / "b", *nodes)
     assert not cluster.metric("backup_last_success_timestamp_seconds", 1)

@@ -194,10 +194,10 @@ def test_the_forms_agree_and_the_report_serves_as_decided_matches(start, tmp_pat
         (["--account=bank", "two"], 64, "--bank-account"),
         (["--account=bank", "two", "--bank-account=47 11"], 1, "no account bank in EUR"),
         (["--account=bank", "one", "--currency=usd"], 64, "they are in EUR"),
-        (["--account=bank", "one", "--propose=./one"], 64, "a file of its own"),
+        (["--account=bank", "one", "--propose=./one"], 64, "must not name an input file"),
         (["--account=bank", "one", "--matches=one"], 64, "one: no line names"),
         (["--show", "absent"], 64, "absent cannot be read"),
-        (["--show", "one", "one"], 0, "given twice"),
+        (["--show", "one", "one"], 0, "specified twice"),
         (["one"], 64, "--account"),
     ],
 )

@@ -69,7 +69,7 @@ def test_relays_stop_at_another_history_and_say_how_to_go_on(restores, start, re
         cluster.pay(*named("new", 30))
         said = {to: relay.once(node, "--to", to, status=1) for to in targets}
         assert all(advice in said[to] for to, advice in targets.items())
-        assert running.wait(60) == 1 and "begin anew" in running.said()
+        assert running.wait(60) == 1 and "start over" in running.said()
         assert hook.taken == other.taken == ["kept", *named("lost", 5)]
 
         (tmp_path / "syncpay-relay.position").unlink()
@@ -174,7 +174,7 @@ def test_missing_rights_stop_a_relay_before_it_passes_an_event(guarded, relay):
         eventually(lambda: hook.taken)
         allow("read:events=shop/", "read:balance")
         pay("b")
-        assert running.wait(60) == 1 and "Restore its rules" in running.said()
+        assert running.wait(60) == 1 and "Restore its permissions" in running.said()
         allow("read:events=wallets/", "read:balance")
         relay.once(*to_hook, **key)
         assert hook.taken == ["a", "b"]

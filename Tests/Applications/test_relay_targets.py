@@ -135,7 +135,7 @@ def test_a_hang_up_reads_key_secret_and_fields_again(guarded, relay, tmp_path):
         files["secret-file"].write_text("half")
         process.send_signal(signal.SIGHUP)
         posts.append(delivered("b"))
-        assert "stays in use" in process.said()
+        assert "The previous credentials stay in use" in process.said()
         write(1)
         process.send_signal(signal.SIGHUP)
         node.admin("access", "set", "relay0")
@@ -165,7 +165,7 @@ def test_an_event_is_skipped_only_by_name_and_the_lag_is_a_metric(start, relay, 
         stuck.kill()
         stuck.wait()
         down = relay(node, "--to", f"http://{free_address()}", "--state=down", f"--skip={first}")
-        assert "is skipped" not in eventually(lambda: "next try" in down.said() and down.said())
+        assert "is skipped" not in eventually(lambda: "retrying" in down.said() and down.said())
         assert "is skipped" in relay.once(node, "--to", hook.url, "--skip", event)
     assert hook.taken[:3] == ["a", "c", "later0"] and len(hook.taken) == 52
     record = json.loads((tmp_path / "syncpay-relay.position.skipped").read_text())
@@ -208,7 +208,7 @@ def test_what_no_retry_cures_ends_the_relay(start, relay):
         database.execute("TRUNCATE syncpay.position")
         cluster.pay("b")
         assert running.wait(60) == 1 and "was removed" in running.said()
-        assert "no position" in relay.once(node, "--to", database.url, status=1)
+        assert "does not contain a relay's position" in relay.once(node, "--to", database.url, status=1)
 
         database.execute(
             "TRUNCATE syncpay.operations, syncpay.entries;"

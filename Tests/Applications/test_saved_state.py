@@ -140,7 +140,7 @@ def test_a_state_that_cannot_be_used_leads_to_a_replay(filled):
     for changed, reason in (
         (re.sub(r"file \S+\.ids .*\n", "", text), "not signed by a voter"),
         ((other.home / "backup/state/list").read_text(), "not signed by a voter"),
-        (text.replace("state 1", "state 2"), "of another version"),
+        (text.replace("state 1", "state 2"), "was written by another version"),
     ):
         (state / "list").write_text(changed)
         assert re.search(f"whole log was replayed.*{reason}", restore(one, "--with-state"))
@@ -151,7 +151,7 @@ def test_a_node_signs_no_damaged_file_and_repairs_it(filled, folder):
     one = filled()
     one.cluster.settle()
     flip(one.cluster.files(folder)[0])
-    assert "is damaged or missing" in one.back_up("--with-state", status=1)
+    assert "is corrupted or missing" in one.back_up("--with-state", status=1)
     eventually(lambda: one.cluster.ask("/v1/state").is_success)
     one.run("syncpay", "members", "rotate-key", 1, *one.nodes)
     one.back_up("--with-state", "--incremental")
@@ -187,7 +187,7 @@ def test_a_changed_object_of_a_state_is_found_and_repaired(filled):
     text = one.bucket[key].replace(b"state 1", b"state 2")
     later = key.rsplit("-", 3)[0] + "-9999999999"
     one.bucket[f"{later}-{len(text)}-{hashlib.sha256(text).hexdigest()}"] = text
-    assert "of another version" in one.verify(status=1)
+    assert "was written by another version" in one.verify(status=1)
 
 
 def test_the_state_of_a_fork_is_not_used(filled):
@@ -197,14 +197,14 @@ def test_the_state_of_a_fork_is_not_used(filled):
     grow(one)
     one.run("syncpay", "backup", "fork", "--with-state", *one.nodes)
     one.cluster.kill(0)
-    assert "the backup has none" in restore(one, "--with-state", "--key=key", data="node0")
+    assert "has no saved state" in restore(one, "--with-state", "--key=key", data="node0")
     one.cluster.start(0, "syncpayd", "--vouch-for-log")
     eventually(lambda: one.cluster.is_ready(one.cluster.urls[0]))
     one.cluster.pay("other")
     grow(one, 30)
     one.back_up("--incremental")
     shutil.copytree(one.home / "fork/state", one.home / "backup/state")
-    assert "does not fit this log" in restore(one, "--with-state")
+    assert "does not match this log" in restore(one, "--with-state")
 
 
 @pytest.mark.parametrize("place", ["directory", "bucket"])

@@ -218,7 +218,7 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         cluster.restart()
         compare(size(33, quick=12))
     assert hit_count > size(500, quick=180)
-    assert cluster.said().count("it is made again") >= 2
+    assert cluster.said().count("it is rebuilt") >= 2
 
 
 def test_one_search_finds_an_order_as_look_ups_show_it(start):

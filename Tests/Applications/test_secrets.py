@@ -48,7 +48,7 @@ def test_no_command_shows_one(start, relay, tmp_path):
             ]
         for n, (words, variables) in enumerate(runs):
             process = relay(node, f"--state={n}", *words, **variables)
-            eventually(lambda one=process: one.poll() is not None or "next try" in one.said())
+            eventually(lambda one=process: one.poll() is not None or "retrying" in one.said())
             process.kill()
             assert process.said() and WORD not in process.said() and signing not in process.said()
     assert not any(WORD in path.read_text() for path in tmp_path.glob("[0-9]*"))

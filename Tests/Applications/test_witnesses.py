@@ -214,7 +214,7 @@ def test_a_fork_from_a_restored_backup_is_refused_and_reported(start, spawn, tmp
     shutil.copy(tmp_path / "audit/key", tmp_path / "copy")
     (tmp_path / "copy/checkpoint").write_text(seen[:-20])
     command = ["witness", "--name", "audit", "--policy", "nodes.txt", "--state", "copy"]
-    assert "damaged" in run(f"{BIN}/syncpay", *command, status=1, cwd=tmp_path)
+    assert "corrupted" in run(f"{BIN}/syncpay", *command, status=1, cwd=tmp_path)
 
 
 def test_witnesses_that_hang_or_lie_hold_up_nothing_and_show_in_the_metrics(start, spawn, tmp_path):

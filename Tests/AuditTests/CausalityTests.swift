@@ -169,7 +169,7 @@ extension TestCluster {
     let transcript = Transcript()
     try report.write(.table, to: transcript.writer)
     #expect(transcript.text.contains("one of the two clocks was outside its bound"))
-    #expect(report.page.contains("Clocks by cause and effect alone"))
+    #expect(report.page.contains("Clock differences according to the order of messages"))
     let json = Transcript()
     try report.write(.json, to: json.writer)
     #expect(

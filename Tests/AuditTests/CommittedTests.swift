@@ -321,7 +321,10 @@ private func open(
       ))
     #expect(
       shown.contains(
-        line + " left out: it is held by 1 of 3 voters; 1 of 3 voters' directories were given."))
+        line
+          + " omitted: it is stored on only 1 of 3 voters, so it may not be committed;"
+          + " 1 of 3 voters' directories were given.")
+    )
     options.account = Array("nobody".utf8)
     let unknown = try text { _ = try log().writeLedger(options, to: $0) }
     #expect(
@@ -343,7 +346,8 @@ private func open(
     timeline.format = format
     if format == .json {
       let plain = try text { _ = try log().writeTimeline(timeline, to: $0) }
-      #expect(plain.contains(#""committed":false,"pending_reason":"it is held by 1 of 3 voters"#))
+      #expect(
+        plain.contains(#""committed":false,"pending_reason":"it is stored on only 1 of 3 voters"#))
       #expect(!plain.contains(expected), "only one line per event")
     }
     timeline.showsProvenance = true

@@ -153,7 +153,7 @@ extension [String: Any] {
     #expect(ledger["balanced"] as? Bool == true)
     #expect(ledger.object("undatable").number("count") == 0)
     let text = try log.text(.time(at(21)))
-    #expect(text.contains("2 payments astride 2026-"), "\(text)")
+    #expect(text.contains("2 payments too close to 2026-"), "\(text)")
     #expect(text.contains("back") && text.contains("1 payment certainly made by then"), "\(text)")
   }
 
@@ -219,7 +219,7 @@ extension [String: Any] {
     let row = try #require(ledger.list("accounts").first { $0["account"] as? String == "a" })
     #expect(row.number("least_with_undatable") == -4 && row.number("greatest_with_undatable") == -1)
     let text = try log.text(.time(at(50)))
-    #expect(text.contains("1 payment whose time no stamp proves"), "\(text)")
+    #expect(text.contains("1 payment of unknown time"), "\(text)")
     // For the end of the log no time is needed.
     let end = try log.json(.end)[0]
     #expect(end.number("payment_count") == 3 && end["undatable"] == nil)
@@ -238,7 +238,8 @@ extension [String: Any] {
       ["least", "balance", "greatest"].map { balance.number($0) } == [-8, -1, 4])
     #expect(end.number("posting_count") == 3 && end.object("astride").number("count") == 2)
     let text = try log.text(.time(at(21)), account: "a")
-    #expect(text.contains("ASTRIDE") && text.contains("Balance: -1.00 USD"), "\(text)")
+    #expect(
+      text.contains("MAY BE BEFORE OR AFTER") && text.contains("Balance: -1.00 USD"), "\(text)")
     #expect(text.contains("at least -8.00, at most 4.00 USD"), "\(text)")
     // Payments of other accounts are not listed for this account.
     let other = try log.json(.time(at(21)), account: "c")

@@ -97,8 +97,8 @@ private let right = [
     let lines = try text(report).split(separator: "\n")
     let expected: [Substring] = [
       "Clocks: No clock is shown to be wrong.",
-      "Clocks: No stamp's bound is contradicted by what was checked.",
-      "Clocks: Not checked against time servers' answers: the journals have none.",
+      "Clocks: No timestamp's error bound is contradicted by what was checked.",
+      "Clocks: Not checked against time servers' responses: the journals have none.",
     ]
     #expect(lines.starts(with: expected), "\(lines.prefix(3))")
     #expect(lines[3].hasPrefix("Payments: "), "\(lines[3])")
@@ -145,7 +145,7 @@ private let right = [
     #expect(
       verdict.lines[1].contains(
         "as the log does. By the uncorrected system clocks, "))
-    #expect(verdict.lines[0].contains("No stamp's bound is contradicted"))
+    #expect(verdict.lines[0].contains("No timestamp's error bound is contradicted"))
     let page = report.page
     let top = try #require(page.range(of: "<div class=\"verdict wrong\">"))
     let table = try #require(page.range(of: "<h2>"))
@@ -171,7 +171,7 @@ private let right = [
       verdict.contradictedPaymentCount == ofNode
         && verdict.contradictedPaymentCount > 0)
     #expect(verdict.lines[0].contains("Node 1's bound is contradicted"), "\(verdict.lines[0])")
-    #expect(!verdict.lines[0].contains("No stamp's bound"))
+    #expect(!verdict.lines[0].contains("No timestamp's error bound"))
     // A single pair does not show which clock is wrong: both are named.
     clocks[0].correction -= 50_000_000
     clocks[2].correction += 50_000_000

@@ -137,7 +137,7 @@ func `the timeline is the log sorted by the requested order`(seed: UInt64) throw
     $0.account = Array(cluster.payments[0].sender.utf8)
     $0.to = 0
   }
-  #expect(early.contains("none of which was requested."), "\(early)")
+  #expect(early.contains("none of them matches the filters."), "\(early)")
   let error = #expect(throws: AuditError.self) { try text { $0.node = NodeID(9) } }
   #expect(error?.description == "Node 9 is not in this log. Its nodes are: 1, 2, 3.")
   #expect(error?.status == .usage)
@@ -186,7 +186,7 @@ func `the timeline is the log sorted by the requested order`(seed: UInt64) throw
   let input = try #require(report.provenance.inputs.first { $0.damagedFrom != nil })
   #expect(input.damagedFrom == LogIndex(9) && input.directory != cluster.data(2))
   #expect(report.provenance.lines.contains { $0.hasSuffix("intact up to index 8") })
-  let sentence = "\(input.directory): damaged at batch 9 "
+  let sentence = "\(input.directory): corrupted at batch 9 "
   #expect(report.statement.repaired.contains { $0.hasPrefix(sentence) }, "\(report.statement)")
   #expect(report.page.contains(sentence))
   try setByte(places[1], offset, try fileBytes(places[1])[offset] ^ 1)
@@ -262,16 +262,16 @@ func `only events that time cannot order share a group`(seed: UInt64) throws {
   try setByte(segment, bytes.count / 3, bytes[bytes.count / 3] ^ 0x10)
   let damaged = try timeline(cluster.all)
   let sentence = try #require(
-    damaged.text.split(separator: "\n").first { $0.contains("damaged at") })
+    damaged.text.split(separator: "\n").first { $0.contains("corrupted at") })
   #expect(
-    sentence.hasPrefix("\(cluster.data(2)): damaged at batch ")
+    sentence.hasPrefix("\(cluster.data(2)): corrupted at batch ")
       && sentence.hasSuffix(", read from \(cluster.data(1))."), "\(sentence)")
   #expect(damaged.text.replacing("\(sentence)\n", with: "") == whole.text)
   #expect(
-    damaged.notes.contains { $0.contains("damaged") && $0.contains("node2") }, "\(damaged.notes)")
+    damaged.notes.contains { $0.contains("corrupted") && $0.contains("node2") }, "\(damaged.notes)")
   // No other log has the batch, so the timeline ends before it, with a note.
   let alone = try timeline([cluster.data(2)], shows: 55)
-  #expect(alone.notes.contains { $0.contains("damaged") }, "\(alone.notes)")
+  #expect(alone.notes.contains { $0.contains("corrupted") }, "\(alone.notes)")
   #expect(throws: AuditError.self) { try timeline([empty], shows: 0) }
 }
 

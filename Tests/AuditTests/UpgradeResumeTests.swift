@@ -46,7 +46,7 @@ import Testing
       data.path("n1/upgrade.ready/format-1/hardstate"), to: data.path("n1/hardstate"))
     let before = try data.contents()
     let problem = #expect(throws: UpgradeError.self) { try data.upgrade("n1") }
-    #expect(problem?.sentence.contains("has a hard state again") == true)
+    #expect(problem?.sentence.contains("has a new hard state file") == true)
     #expect(try data.contents() == before)
   }
 

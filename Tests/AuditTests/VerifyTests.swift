@@ -260,7 +260,7 @@ private func flipByte(_ path: String, _ offset: Int) throws {
   #expect(report.nodes[0].fault?.index == LogIndex(12))
   let names = (1...3).map { cluster.data($0) }
   #expect(
-    report.sentence == "Not intact: \(names[0]) was changed or damaged in batch 12, and not "
+    report.sentence == "Not intact: \(names[0]) was changed or corrupted in batch 12, and not "
       + "checked after it; \(names[1]) and \(names[2]) are without a fault and agree.")
 }
 

@@ -90,7 +90,7 @@ struct BenchClusterTests {
       let failure = await #expect(throws: CommandFailure.self) {
         try await connection.ask(ByteBuffer(string: "GET /hea"), within: .milliseconds(2500))
       }
-      #expect(failure?.message == "a node does not answer.")
+      #expect(failure?.message == "a node does not respond.")
       #expect(.now - start >= .milliseconds(2500))
     }
   }

@@ -21,14 +21,14 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     expect(card(page, "Operations a second").locator(".chart > svg .line0")).to_have_attribute(
         "d", re.compile(r",\d\d?\.")
     )
-    expect(card(page, "Time to the answer").locator(".chart > svg .line0")).to_have_attribute(
+    expect(card(page, "Response time").locator(".chart > svg .line0")).to_have_attribute(
         "d", re.compile("^M")
     )
 
     cluster.kill(leader)
-    expect(page.get_by_role("status")).to_contain_text(f"leads, but there is no answer from {name}")
+    expect(page.get_by_role("status")).to_contain_text(f"leads, but there is no response from {name}")
     expect(card(page, "Nodes").locator("tr", has_text=name)).to_contain_text("down")
-    expect(card(page, "Needs attention")).to_contain_text(f"{name}: it does not answer")
+    expect(card(page, "Needs attention")).to_contain_text(f"{name}: it does not respond")
     cluster.start(leader, "syncpayd-wrong-clock", "--clock-offset=300")
     expect(card(page, "Clocks")).to_contain_text(re.compile(name + r"(29|30)\d\sms ± \S+\s\S+off"))
     page.goto(cluster.urls[leader])
@@ -38,7 +38,7 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     page.goto(url)
     cluster.kill(leader)
     cluster.kill((leader + 1) % 3)
-    expect(page.get_by_role("status")).to_contain_text("takes no payments")
+    expect(page.get_by_role("status")).to_contain_text("accepts no payments")
 
 
 def test_a_dead_node_is_said_marked_and_recovered_from(start, page):
@@ -46,7 +46,7 @@ def test_a_dead_node_is_said_marked_and_recovered_from(start, page):
     pay(cluster.urls[0], "first")
     visit(page, cluster.urls[0], "account", name="ann")
     cluster.kill(0)
-    expect(page.get_by_role("alert")).to_contain_text("This node does not answer")
+    expect(page.get_by_role("alert")).to_contain_text("This node does not respond")
     expect(page.get_by_role("link", name="Try node2")).to_have_attribute(
         "href", re.compile(f"^{cluster.urls[1]}/console#/account")
     )
@@ -58,4 +58,4 @@ def test_a_dead_node_is_said_marked_and_recovered_from(start, page):
     expect(page.get_by_role("alert")).to_be_empty()
     assert "stale" not in page.evaluate(mark)
     cluster.processes[0].send_signal(signal.SIGSTOP)
-    expect(page.get_by_role("alert")).to_contain_text("This node does not answer")
+    expect(page.get_by_role("alert")).to_contain_text("This node does not respond")

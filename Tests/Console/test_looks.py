@@ -55,7 +55,7 @@ def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
     rejected = next(event for event in events if event["status"] == "rejected")
     visit(page, shop)
     expect(card(page, "Clocks")).to_contain_text(re.compile(r"node3\d\d[.\d]*\sms"))
-    expect(card(page, "Time to the answer")).to_contain_text("median: ")
+    expect(card(page, "Response time")).to_contain_text("median: ")
     expect(card(page, "Money")).to_contain_text("EUR")
     check("overview")
     visit(page, shop, "receipt")

@@ -137,7 +137,7 @@ def test_programs_keep_their_host_names_and_browsers_need_a_known_one(start, pag
     visit(page, url.replace("127.0.0.1", "rebound.test"))
     expect(page.locator("main")).to_contain_text("http.host_names")
     visit(page, url.replace("127.0.0.1", "known.test"))
-    expect(page.get_by_role("status")).to_contain_text("Payments are taken")
+    expect(page.get_by_role("status")).to_contain_text("Payments are accepted")
 
 
 def test_a_setting_turns_the_console_off(start, page):

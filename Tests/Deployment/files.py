@@ -73,7 +73,7 @@ def stuck_follower():
     words = "backup", "s3://books", "--follow", f"--metrics={address}", f"--node={nobody}"
     with subprocess.Popen([f"{BIN}/syncpay", *words], env=login, stderr=subprocess.PIPE) as process:
         try:
-            assert b"tried again" in process.stderr.readline()
+            assert b"Retrying" in process.stderr.readline()
             yield f"http://{address}"
         finally:
             process.kill()

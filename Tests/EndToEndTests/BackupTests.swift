@@ -113,7 +113,7 @@ extension EndToEnd {
         #expect(unfinished.status == 1 && unfinished.errors.contains("not a complete backup"))
         // A later run detects files that do not belong to the log, and begins anew.
         let anew = try backup(cluster, path)
-        try #require(anew.status == 0 && anew.errors.contains("copying again"), "\(anew)")
+        try #require(anew.status == 0 && anew.errors.contains(", and are copied again"), "\(anew)")
         #expect(!files.fileExists(atPath: path + ".partial"))
         #expect(try backup(cluster, path).status == 1, "the backup already exists")
 

@@ -244,7 +244,8 @@ extension EndToEnd {
         try #require(early.status == 200, "\(early)")
         let needless = try run("syncpay", ["clock", "step"] + address)
         try #require(
-          needless.status == 1 && needless.errors.contains("nothing to step"), "\(needless)")
+          needless.status == 1 && needless.errors.contains("it does not need to be set back"),
+          "\(needless)")
         node.kill()
         node.setClock(offsetMilliseconds: 0)
         for round in 1...2 {

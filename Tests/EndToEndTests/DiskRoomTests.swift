@@ -75,7 +75,7 @@ extension EndToEnd {
         for record in records { try requireOnceEverywhere(record, cluster) }
         for node in cluster.nodes {
           #expect(try node.get("/transactions/\(refused.id)").status == 404)
-          #expect(node.logText.contains("the disk has room again"))
+          #expect(node.logText.contains("the disk has enough free space again"))
         }
         try #require(try run("syncpay-audit", ["verify"] + cluster.copies()).status == 0)
       }

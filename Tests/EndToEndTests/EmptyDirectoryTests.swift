@@ -18,7 +18,8 @@ extension EndToEnd {
     @Test(arguments: [("", 3), ("--nodes 1", 1), ("--nodes 5", 5)])
     func `the demo passes`(flags: String, count: Int) throws {
       let demo = try bash("syncpay demo quick --payments 600 --clients 10 \(flags); ls run/demo")
-      #expect(demo.status == 0 && demo.output.contains("checks held"), "\(demo)")
+      #expect(demo.status == 0 && demo.output.contains("checks passed"), "\(demo)")
+      #expect(demo.lines.count < 50 + 5 * count && !demo.output.contains("digest"), "\(demo)")
       let isNamed = demo.output.contains("This is a \(BuildMode.current) build")
       #expect(isNamed == (BuildMode.current != .release), "\(demo)")
       #expect(demo.lines.count { $0.wholeMatch(of: #/node\d/#) != nil } == count, "\(demo)")

@@ -46,7 +46,7 @@ extension EndToEnd {
         }
         let refused = try syncpay("cluster", "finalize", "--timeout", "60", at: first)
         #expect(refused.status == 1, "\(refused)")
-        #expect(refused.errors.contains("node3 does not answer"), "\(refused)")
+        #expect(refused.errors.contains("node3 does not respond"), "\(refused)")
         #expect(first.status()?["feature_level"].integer == 1)
         try cluster.restart(last)
         try eventually("the cluster is finalized") {

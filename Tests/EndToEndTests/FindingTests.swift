@@ -24,7 +24,7 @@ extension EndToEnd {
         first.kill()
         _ = try cluster.waitForLeader()
         let two = try run("syncpay", ["status"] + url(second))
-        #expect(two.status == 0 && two.output.contains("does not answer at"), "\(two)")
+        #expect(two.status == 0 && two.output.contains("does not respond at"), "\(two)")
         // The result covers all members, also if only one was given.
         third.kill()
         let one = try run("syncpay", ["status"] + url(second))

@@ -85,7 +85,7 @@ extension EndToEnd {
         for node in cluster.nodes {
           node.signal(SIGTERM)
           try #require(try node.wait() == 0)
-          #expect(!node.logText.contains("evidence key"), "\(node.logText)")
+          #expect(!node.logText.contains("signing key"), "\(node.logText)")
         }
         let verified = try run(
           "syncpay-audit", ["verify", "--policy", policy] + cluster.nodes.map(\.data))

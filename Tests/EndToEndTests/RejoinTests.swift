@@ -65,7 +65,7 @@ extension EndToEnd {
         }
         try cluster.restart(hurt)
         try cluster.waitForAgreement()
-        try #require(hurt.logText.contains("torn bytes"))
+        try #require(hurt.logText.contains("an incomplete write"))
         try requireOnceEverywhere(record, cluster)
       }
     }
@@ -81,7 +81,7 @@ extension EndToEnd {
         try changeLastSegment(of: hurt) { $0.removeLast(37) }
         try cluster.restart(hurt)
         try cluster.waitForAgreement()
-        try #require(hurt.logText.contains("torn bytes"))
+        try #require(hurt.logText.contains("an incomplete write"))
         try requireOnceEverywhere(record, cluster)
       }
     }
@@ -166,7 +166,7 @@ extension EndToEnd {
         for node in hurt {
           try eventually("\(node.name) has restored its log and abstains from voting") {
             node.status()?["reasons"].array.contains {
-              $0.string?.contains("lost acknowledged entries") == true
+              $0.string?.contains("lost acknowledged log entries") == true
             } ?? false
           }
         }
@@ -181,7 +181,7 @@ extension EndToEnd {
         for node in hurt {
           try eventually("\(node.name) votes again") {
             node.status()?["reasons"].array.allSatisfy {
-              $0.string?.contains("lost acknowledged entries") == false
+              $0.string?.contains("lost acknowledged log entries") == false
             } ?? false
           }
         }

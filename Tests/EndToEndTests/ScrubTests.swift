@@ -48,7 +48,7 @@ extension EndToEnd {
             return scrub?["segments_damaged"].array.isEmpty == true ? scrub : nil
           }
           #expect(scrub["segments_mended"].integer ?? 0 >= 1)
-          #expect(node.logText.contains("a part of a sealed segment is damaged"))
+          #expect(node.logText.contains("a part of a sealed segment is corrupted"))
           #expect(node.logText.contains("a sealed segment is repaired"))
         }
         try requireOnceEverywhere(record, cluster)

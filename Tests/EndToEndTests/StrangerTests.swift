@@ -304,7 +304,7 @@ extension EndToEnd {
         guard kind == .withOldKeys else { return }
         // It has lost the key that the log names, and gets a new one.
         _ = try eventually("the node says that its key is missing", seconds: 20) {
-          node.logText.contains("does not have the evidence key") ? () : nil
+          node.logText.contains("does not have the signing key") ? () : nil
         }
         try KeyRotation.rotate(node, in: cluster)
       }

@@ -65,7 +65,7 @@ extension EndToEnd {
           (["-ign_eof"], "the other side presented no certificate"),
           (
             files(cluster, "node2", pki: foreign) + ["-ign_eof"],
-            "no trusted authority has issued the certificate"
+            "no trusted CA has issued the certificate"
           ),
           (files(cluster, "node2") + ["-tls1_2"], "does not support TLS 1.3"),
         ] {

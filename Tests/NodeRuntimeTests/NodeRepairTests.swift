@@ -250,11 +250,11 @@ import Testing
       for index in damaged { damage(node, index, of: log, every: 10) }
       var repair = try repair(node)
       try run(&repair) { request, _ in self.answer(request, from: committed) }
-      #expect(repair.state == .whole, "damaged: \(damaged)")
+      #expect(repair.state == .whole, "corrupted: \(damaged)")
       let recovered = try node.recover()
       let (last, isAbstaining) = (recovered.positions.last, recovered.isAbstaining)
-      #expect(try #require(last?.index) >= LogIndex(50), "damaged: \(damaged)")
-      #expect(isAbstaining, "damaged: \(damaged)")
+      #expect(try #require(last?.index) >= LogIndex(50), "corrupted: \(damaged)")
+      #expect(isAbstaining, "corrupted: \(damaged)")
     }
   }
 

@@ -232,7 +232,7 @@ private let membersText =
         + #""reason":"misses the cluster median's interval by 7 ns","offset":-0.000001500,"#
         + #""bound":0.000090000,"delay":0.000160000,"jitter":0.000002000,"rate_ppb":31,"#
         + #""age":0.500,"poll":1.000,"reach":255,"samples":9,"used":8,"failures":1,"#
-        + #""contradictions":0,"spikes":1,"last_failure":"no answer in time"}]},"#
+        + #""contradictions":0,"spikes":1,"last_failure":"no response in time"}]},"#
         + #""sandbox":false,"peer_health":{"node2":{"healthy":false,"consecutive_failures":0,"#
         + #""last_check_ago":1.789,"response_time_ms":null,"#
         + #""status":"suspect","last_seen":1727123455.000000,"#

@@ -94,7 +94,7 @@ private let day: Int64 = 86_400
       switch self {
       case .valid, .expiredWithinTheError: nil
       case .withoutTLS: "the other side does not use TLS"
-      case .otherAuthority: "no trusted authority has issued the certificate"
+      case .otherAuthority: "no trusted CA has issued the certificate"
       case .otherCluster, .otherNumber, .client: "its certificate does not identify it as that node"
       case .expired: "the certificate expired at"
       case .notYetValid: "the certificate is not valid before"

@@ -58,8 +58,8 @@ import Testing
       #"{"cluster": {"members": "1=a:1"}}"#,
       "1:25: cluster.members must be a list of texts, not a string"
     ),
-    ("{\"http\": {\"port\": 1,\n \"port\": 2}}", "2:2: http.port is given twice"),
-    (#"{"http": {}, "http": {}}"#, "1:14: http is given twice"),
+    ("{\"http\": {\"port\": 1,\n \"port\": 2}}", "2:2: http.port is specified twice"),
+    (#"{"http": {}, "http": {}}"#, "1:14: http is specified twice"),
     ("[1]", "1:1: the settings are not a JSON object"),
     ("{\n\"http\": {\"port\": 1,}}", "2:19: this is not JSON (RFC 8259): "),
     ("", "1:1: this is not JSON (RFC 8259): "),
@@ -117,7 +117,7 @@ import Testing
     (
       ["node.id=1", members, "raft.lease_milliseconds=300"],
       "raft.lease_milliseconds must be less than raft.election_milliseconds_min: a lease that"
-        + " outlives an election lets a deposed leader answer"
+        + " outlives an election lets a deposed leader serve stale reads"
     ),
     (
       ["node.id=1", members, "raft.election_milliseconds_min=100"],

@@ -57,8 +57,8 @@ import Testing
     #expect(try read("<a>\(body)\(body.replacing(">m<", with: ">n<"))</a>").count == 4)
     #expect(
       refusal("<a>\(body)\(body.replacing("pain.001", with: "pain.008"))</a>").contains(
-        "no pain.001"))
-    #expect(refusal("<a><b/></a>").contains("no pain.001"))
+        "not a pain.001"))
+    #expect(refusal("<a><b/></a>").contains("not a pain.001"))
   }
 
   @Test(arguments: [
@@ -85,7 +85,7 @@ import Testing
     #expect(refusal(Self.file) { $0.columns = [.reference: "x"] }.contains("no columns"))
     let timed = Self.file.replacing("<Dt>2026-01-02</Dt>", with: "<DtTm>1970-01-01T02:00:00</DtTm>")
     let hour: Int64 = 3_600_000_000_000
-    #expect(refusal(timed) { $0.now = (hour, 0) }.contains("has not come"))
+    #expect(refusal(timed) { $0.now = (hour, 0) }.contains("is in the future"))
     #expect(try read(timed) { $0.now = (hour, hour) }.count == 2)
   }
 
@@ -97,7 +97,7 @@ import Testing
       return Self.file.replacing("<RmtInf>", with: bank("COBADEFF") + "<RmtInf>")
         .replacing("</CdtTrfTxInf></PmtInf>", with: bank(other) + "</CdtTrfTxInf></PmtInf>")
     }
-    #expect(refusal(file("DEUTDEFF")).contains("one account for both"))
+    #expect(refusal(file("DEUTDEFF")).contains("the same account"))
     #expect(
       try read(file("COBADEFFXXX")) == read(file("DEUTDEFF")) { $0.allowsSimilarNames = true })
   }
@@ -117,14 +117,16 @@ import Testing
       (">2</Nb", ">3</Nb", "line 3: NbOfTxs is '3', but the file has 2 payments"),
       (">02<", ">1<", "line 4: NbOfTxs is '1', but this PmtInf has 2"),
       ("1.750", "1.76", "CtrlSum is '1.76', but the payments of the file add up to 1.75."),
-      ("01.250", "1,25", "no amount"), ("01.250", "-1.25", "no amount"),
+      ("01.250", "1,25", "not an amount"), ("01.250", "-1.25", "not an amount"),
       ("<MsgId>m</MsgId>", "", "no MsgId"), ("<NbOfTxs>2</NbOfTxs>", "", "no NbOfTxs"),
-      (">TRF<", ">CHK<", "no transfer"), ("2026-01-02", "2026-01-04", "has not come"),
-      ("2026-01-02", "YYYY-MM-DD", "is no date"), (#" Ccy="EUR""#, "", "no currency"),
-      ("</Amt>", "</Amt>x", "'x' stands between"), ("pain.001", "pain.008", "no pain.001"),
-      ("</Amt>", "<InstdAmt>1</InstdAmt></Amt>", "given twice"), ("</Document>", "", "cut off"),
-      ("</Amt>", "<EqvtAmt><CcyOfTrf>USD</CcyOfTrf></EqvtAmt></Amt>", "changed to 'USD'"),
-      ("</PmtInf>", "</PmtInf><CdtTrfTxInf/>", "not in its place"),
+      (">TRF<", ">CHK<", "which is not a transfer"),
+      ("2026-01-02", "2026-01-04", "is in the future"),
+      ("2026-01-02", "YYYY-MM-DD", "is not a date"), (#" Ccy="EUR""#, "", "no currency"),
+      ("</Amt>", "</Amt>x", "'x' is text outside"), ("pain.001", "pain.008", "not a pain.001"),
+      ("</Amt>", "<InstdAmt>1</InstdAmt></Amt>", "specified twice"),
+      ("</Document>", "", "truncated"),
+      ("</Amt>", "<EqvtAmt><CcyOfTrf>USD</CcyOfTrf></EqvtAmt></Amt>", "from 'EUR' to 'USD'"),
+      ("</PmtInf>", "</PmtInf><CdtTrfTxInf/>", "not allowed at this position"),
       ("</Amt>", String(repeating: "<a>", count: 40), "too deeply"),
       ("?>", #"?><!DOCTYPE d [<!ENTITY e SYSTEM "e.txt">]>"#, "DOCTYPE"),
       ("&amp;", "&e;", "undefined entity"),

@@ -40,7 +40,7 @@ import Testing
 
   @Test func `a zone that is not clear is refused, and pay warns of an offset`() throws {
     for zone in ["CST", "+1x", "+25:00"] {
-      #expect(fault(start + "date\na,b,c,1,EUR,2026-01-31 23:30 \(zone)").contains("is not clear"))
+      #expect(fault(start + "date\na,b,c,1,EUR,2026-01-31 23:30 \(zone)").contains("is ambiguous"))
     }
     var paid = try file(start + "date\na,b,c,1,EUR,2026-01-31 23:30+00", isHistory: false)
     #expect(paid.survey.warnings.contains { $0.contains("offset") })
@@ -73,7 +73,7 @@ import Testing
     ] {
       #expect(fault(start + "\(column)\na,b,c,1,EUR,\(cell)").contains("--column 'value_date="))
     }
-    #expect(fault(start + "date\na,b,c,1,EUR,0001-01-01T00:00:00Z").contains("from 1970 on"))
+    #expect(fault(start + "date\na,b,c,1,EUR,0001-01-01T00:00:00Z").contains("before 1970"))
   }
 
   @Test func `ids from a prefix stay with their rows when lines are added above`() throws {
@@ -94,7 +94,7 @@ import Testing
     ] {
       #expect(try operations(text)[0].hasSuffix(#""metadata":{"Currency":"7"}}"#))
     }
-    #expect(fault(start + "metadata.a,metadata.a\na,b,c,1,EUR,1,2").contains("given twice"))
+    #expect(fault(start + "metadata.a,metadata.a\na,b,c,1,EUR,1,2").contains("specified twice"))
   }
 
   @Test func `a status that may mean a failure stops a file`() {

@@ -229,10 +229,10 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
 
   @Test func `stated counts are checked`() {
     let summary = "<TxsSummry><TtlNtries><NbOfNtries>2</NbOfNtries></TtlNtries></TxsSummry>"
-    #expect(shown(camt(summary + entry(sum("1")))).hasSuffix("it counts 2 entries, and has 1."))
+    #expect(shown(camt(summary + entry(sum("1")))).hasSuffix("declares 2 entries, but contains 1."))
     #expect(
       shown(":20:A\n:25:1\n:34F:EUR0,\n:61:260102D1,NTRF\n:90D:2EUR2,\n").hasSuffix(
-        "2 debits, and has 1."))
+        "2 debits, but contains 1."))
   }
 
   @Test func `what is ambiguous is refused with the option that decides`() {
@@ -255,24 +255,24 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
   static let damaged: [(String, String)] = [
     (camt(entry(sum("1,5"))), "like 1250.50"),
     (camt(entry("<Amt Ccy='EUR'>1</Amt>")), "lacks Amt or CdtDbtInd"),
-    (cut(camt(""), 9), "cut off"), ("<Document xmlns='pain.001'/>", "no camt"),
-    ("<!DOCTYPE a><a/>", "DOCTYPE"), (cut(mt940(":61:260102C1,NTRF"), 22), "cut off"),
-    (mt940(":61:260132C1,NTRF"), "no date"),
-    (":20:A\n:25:1\n:34F:EUR0,\n:61:260102D12,5", "cut off"),
-    (cut(mt940(":61:260102C1,NTRF"), 5), "cut off"),
+    (cut(camt(""), 9), "truncated"), ("<Document xmlns='pain.001'/>", "not a camt"),
+    ("<!DOCTYPE a><a/>", "DOCTYPE"), (cut(mt940(":61:260102C1,NTRF"), 22), "truncated"),
+    (mt940(":61:260132C1,NTRF"), "not a valid date"),
+    (":20:A\n:25:1\n:34F:EUR0,\n:61:260102D12,5", "truncated"),
+    (cut(mt940(":61:260102C1,NTRF"), 5), "truncated"),
     (mt940(":61:260102X1,NTRF"), "neither a debit nor a credit"),
     (mt940(":61:260102C1234567890123456789,NTRF"), "more than 18 digits"),
-    (cut(bai2("03,7,,/\n49,0,2/"), 11), "cut off"),
-    (bai2("16,115,1,,,/"), "not in its place"),
-    (bai2("03,7,,/\n16,115,1.5,,,/\n49,0,2/"), "is no amount"),
-    (cut(ofx(""), 6), "cut off"),
+    (cut(bai2("03,7,,/\n49,0,2/"), 11), "truncated"),
+    (bai2("16,115,1,,,/"), "not allowed at this position"),
+    (bai2("03,7,,/\n16,115,1.5,,,/\n49,0,2/"), "is not an amount"),
+    (cut(ofx(""), 6), "truncated"),
     (ofx("<STMTTRN><TRNAMT>1"), "lacks TRNAMT or DTPOSTED"),
     ("Date,Amount\n2026-01-02,1,50\n", "quotation marks"),
-    ("Date,Amount,Text\n2026-01-02,15", "cut off"), ("Date,Amount\n,15\n", "no date"),
-    ("Date,Amount\n13/01/2026,1\n01/13/2026,1\n", "in the order of the others"),
-    ("Date,Amount\n2026-01-02,1.2E+11\n", "is no amount"), ("", "no statement"),
-    ("Date,Amount\n2026-01-02,n/a\n", "is no amount"),
-    ("Date,Amount,Currency\n2026-01-02,1,EUR.\n", "no currency"),
+    ("Date,Amount,Text\n2026-01-02,15", "truncated"), ("Date,Amount\n,15\n", "no date"),
+    ("Date,Amount\n13/01/2026,1\n01/13/2026,1\n", "in the same format as the others"),
+    ("Date,Amount\n2026-01-02,1.2E+11\n", "is not an amount"), ("", "no statement"),
+    ("Date,Amount\n2026-01-02,n/a\n", "is not an amount"),
+    ("Date,Amount,Currency\n2026-01-02,1,EUR.\n", "not a currency"),
     ("Date,Amount\n2026-01-02,1\nDate,Debit,Credit\n", "columns"),
     (ofx("<STMTTRN><DTPOSTED>20260102<TRNAMT>1,250"), "ambiguous"),
   ]

@@ -30,7 +30,7 @@ import Testing
     for split in ["a,80,50,x\nb,2,y\n", "b,2,y\na,80,50,x\n"] {
       #expect(refusal(split, Self.numbered).contains("needs quotation marks"))
     }
-    #expect(refusal("a,10.00,x\nb,2", Self.numbered).contains("cut off"))
+    #expect(refusal("a,10.00,x\nb,2", Self.numbered).contains("truncated"))
   }
 
   @Test func `each line that is not paid is named`() throws {

@@ -32,7 +32,7 @@ import Testing
   ])
   func `what is no date is refused by its line`(written: String) {
     let message = refusal(file(written)) { $0.dateColumn = "6" }
-    #expect(message.hasPrefix("line 2: the date ") && message.contains("is no day"))
+    #expect(message.hasPrefix("line 2: the date ") && message.contains("is invalid"))
   }
 
   @Test func `day and month must not be ambiguous`() throws {

@@ -151,7 +151,7 @@ import Testing
   @Test func `faults of statements are reported, and no entry counts twice or is dropped`() throws {
     let first = statement(days: 1...10, [(2, 5, "x"), (9, -1, "fee"), (9, -1, "fee")])
     let twice = try Scene(first, first, ledger: [])
-    #expect(twice.items.count == 3 && twice.remarks.contains("given twice"))
+    #expect(twice.items.count == 3 && twice.remarks.contains("specified twice"))
     let overlap = try Scene(
       statement(days: 9...20, opening: 5, [(9, -1, "other"), (9, -1, "words"), (12, 2, "x")]),
       first,

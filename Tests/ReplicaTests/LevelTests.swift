@@ -210,7 +210,7 @@ import Testing
     cluster.feed(.receive(.forward(events), from: node), to: leader)
     cluster.run(ticks: 50)
     #expect(cluster.applied(leader) == 0)
-    #expect(refusals == ["they need a higher feature level than the log has"])
+    #expect(refusals == ["the events need a higher feature level than the log has"])
   }
 
   // MARK: Followers

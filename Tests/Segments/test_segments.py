@@ -135,7 +135,7 @@ def test_one_table_is_one_stream_and_damaged_claims_are_named(made, tmp_path):
     )
     claims.path.write_bytes(claims.path.read_bytes()[:-1])
     done = subprocess.run(command, capture_output=True, check=False)
-    assert done.returncode == 11 and b"damaged" in done.stderr
+    assert done.returncode == 11 and b"corrupted" in done.stderr
 
 
 def test_a_skipped_segment_has_its_first_sequence(made):

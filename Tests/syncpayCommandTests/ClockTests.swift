@@ -64,13 +64,17 @@ private func source(_ name: String, _ kind: String, _ offset: Double, _ bound: D
         offsets: [0, 0.000_1, 0.000_2], error: 0.001, extra: [0: [1: 0.000_8], 1: [0: -0.000_8]]))
     let findings = matrix.findings
     #expect(
-      findings.count == 1 && findings[0].hasPrefix("The loop node1, node2, node3")
+      findings.count == 1
+        && findings[0].hasPrefix("The offsets around the loop node1, node2, node3")
         && findings[0].contains("533.332 µs longer"), "\(findings)")
   }
 
   @Test func `two nodes that contradict each other are reported`() {
     let findings = OffsetMatrix(views(offsets: [0, 0], extra: [0: [1: 0.000_5]])).findings
-    #expect(findings == ["node1 and node2 measure each other differently, by +500.000 µs."])
+    #expect(
+      findings == [
+        "node1 and node2 disagree about the offset between their clocks, by +500.000 µs."
+      ])
   }
 
   @Test func `a node that is down is left out`() {

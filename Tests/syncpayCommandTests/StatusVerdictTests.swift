@@ -36,7 +36,8 @@ import Testing
     #expect(
       try verdict([nil, "-", "node1"])
         == "only 1 of 3 voters know a leader; payments need a majority."
-        + " No majority confirms that node3 can take payments.")
-    #expect(try verdict([nil, nil, "-"]) == "only 1 of 3 voters answer; payments need a majority.")
+        + " No majority confirms that node3 can accept payments.")
+    #expect(
+      try verdict([nil, nil, "-"]) == "only 1 of 3 voters respond; payments need a majority.")
   }
 }

@@ -155,9 +155,9 @@ import Testing
     NodeReport.addMissing(of: view, to: &reports)
     #expect(reports.map(\.name) == ["node1", "node2", "node3", "node4"])
     #expect(reports.map(\.isReachable) == [true, true, false, false])
-    #expect(reports.map(\.remark) == ["", "its key is not the one of member node2", "", ""])
-    #expect(reports[2].reason == "a node with another key answers at http://node3:1")
-    #expect(reports[3].reason == "does not answer at http://node4:1")
+    #expect(reports.map(\.remark) == ["", "its key differs from that of member node2", "", ""])
+    #expect(reports[2].reason == "a node with another key responds at http://node3:1")
+    #expect(reports[3].reason == "does not respond at http://node4:1")
     #expect(NodeReport.table(reports).rows[0].contains("synchronized (cluster)"))
     // A member whose key the list does not have yet.
     let new = ClusterView(members: [

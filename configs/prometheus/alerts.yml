@@ -20,7 +20,7 @@ groups:
         expr: up{job=~".*syncpay.*",job!~".*bucket.*"} == 1 unless on (job, instance) syncpay_raft_is_leader
         for: 10m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} answers without a node's metrics."}
+        annotations: {summary: "{{ $labels.instance }} responds without a node's metrics."}
       - alert: SyncpayTwoLedgers
         expr: count by (job) (count by (job, ledger) (syncpay_ledger_info)) > 1 or sum by (job) (syncpay_raft_is_leader) > 1
         for: 1m
@@ -30,7 +30,7 @@ groups:
         expr: up{job=~".*syncpay.*",job!~".*bucket.*"} == 0 or (up == 0 and on (job, instance) last_over_time(syncpay_node_info[1d]))
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} does not answer."}
+        annotations: {summary: "{{ $labels.instance }} does not respond."}
       - alert: SyncpayRestarts
         expr: max by (job, instance) (changes(process_start_time_seconds[15m]) > 2 and on (job, instance) last_over_time(syncpay_raft_is_leader[15m]) or resets(syncpay_uptime_seconds[15m]) > 2 or changes(up{job=~".*syncpay.*",job!~".*bucket.*"}[15m]) > 5)
         labels: {severity: warning}
@@ -82,11 +82,11 @@ groups:
       - alert: SyncpayDamagedSegment
         expr: syncpay_scrub_damaged_segments > 0
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has a damaged segment."}
+        annotations: {summary: "{{ $labels.instance }} has a corrupted segment."}
       - alert: SyncpayDamageFound
         expr: time() - (syncpay_damage_last_timestamp_seconds > 0) < 86400
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has found a damaged or missing file."}
+        annotations: {summary: "{{ $labels.instance }} has found a corrupted or missing file."}
       - alert: SyncpayResultsLost
         expr: syncpay_results_lost_files > 0
         for: 10m

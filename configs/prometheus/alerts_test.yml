@@ -26,7 +26,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, job: syncpay, instance: a}
-            exp_annotations: {summary: "a does not answer."}
+            exp_annotations: {summary: "a does not respond."}
   - interval: 1m
     input_series:
       - {series: 'up{job="syncpay",instance="a"}', values: 1 0 1x58}
@@ -165,7 +165,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, job: syncpay, instance: a}
-            exp_annotations: {summary: "a has a damaged segment."}
+            exp_annotations: {summary: "a has a corrupted segment."}
   - interval: 1m
     input_series:
       - {series: 'syncpay_scrub_damaged_segments{job="syncpay",instance="a"}', values: 0x60}
@@ -387,7 +387,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, job: syncpay, instance: a}
-            exp_annotations: {summary: "a has found a damaged or missing file."}
+            exp_annotations: {summary: "a has found a corrupted or missing file."}
   - interval: 1m
     input_series:
       - {series: 'syncpay_damage_last_timestamp_seconds{job="syncpay",instance="a"}', values: 0x60}
@@ -453,7 +453,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: warning, job: pods, instance: a}
-            exp_annotations: {summary: "a does not answer."}
+            exp_annotations: {summary: "a does not respond."}
       - alertname: SyncpayNoTargets
         eval_time: 30m
         exp_alerts:
@@ -486,7 +486,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: critical, job: syncpay, instance: b}
-            exp_annotations: {summary: "b answers without a node's metrics."}
+            exp_annotations: {summary: "b responds without a node's metrics."}
       - alertname: SyncpayCheckpointOld
         eval_time: 20m
         exp_alerts:

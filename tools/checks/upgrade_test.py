@@ -253,7 +253,7 @@ def take_back(cluster: Cluster, node: Node) -> None:
     cluster.stop(node)
     if cluster.first_level < cluster.new_level:
         done = cluster.ask_at(cluster.running()[0], "cluster", "finalize")
-        is_named = f"{node.name} does not answer" in done.stderr
+        is_named = f"{node.name} does not respond" in done.stderr
         require(done.returncode == 1 and is_named, f"finalize without {node.name}: {done}")
     command = [f"{cluster.old}/syncpay-audit", "verify", node.data]
     audit = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -66,7 +66,7 @@ type Client struct {
 // NewClient checks the settings. It does not connect yet.
 func NewClient(config Config) (*Client, error) {
 	if len(config.Nodes) == 0 || config.Timeout < 0 {
-		return nil, errors.New("syncpay: give the URL of at least one node, and no negative timeout")
+		return nil, errors.New("syncpay: specify the URL of at least one node, and no negative timeout")
 	}
 	// A key from a file ends with a line break.
 	if config.Key != "" && !visible.MatchString(strings.TrimSpace(config.Key)) {
@@ -170,7 +170,7 @@ func (c *Client) confirm(ctx context.Context, node string, began time.Time) *rep
 		}
 	}
 	if json.Unmarshal(answer.body, &found) != nil || found.Members == nil {
-		return &reply{cause: "no syncpay node answers there"}
+		return &reply{cause: "no syncpay node responds there"}
 	}
 	var ledger string
 	_ = json.Unmarshal(found.Ledger, &ledger) // It may be absent.

@@ -91,7 +91,7 @@ func unavailable(failures map[string]*reply, ended error) error {
 	return &UnavailableError{causes: strings.Join(lines, "; "), wrapped: wrapped}
 }
 
-func (e *UnavailableError) Error() string { return "syncpay: no node has answered: " + e.causes }
+func (e *UnavailableError) Error() string { return "syncpay: no node has responded: " + e.causes }
 
 // Unwrap returns the causes for [errors.Is] and [errors.As]: the last error of the network or of
 // KeyFunc at each node, and the error of the context if that has ended the call.

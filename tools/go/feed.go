@@ -90,7 +90,7 @@ func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error)
 			return err
 		}
 		if !found.covers(rights) {
-			const message = "The reader may read less than before; it would pass events or entries"
+			const message = "The client's permissions were reduced, so it would miss events or entries"
 			return &RefusedError{Status: http.StatusForbidden, Code: "rights_changed", Message: message}
 		}
 		for place, event := range found.Events {

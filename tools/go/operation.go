@@ -179,7 +179,7 @@ type Share struct {
 // A part may be 0.
 func Split(whole Payment, decimals uint8, shares ...Share) ([]Request, error) {
 	if whole.ValueDate != "" {
-		return nil, errors.New("syncpay: give the date to the group, and not to its members")
+		return nil, errors.New("syncpay: set the value date on the group, and not on its legs")
 	}
 	units, err := whole.Amount.MinorUnits(decimals)
 	if err != nil {

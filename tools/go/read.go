@@ -53,7 +53,7 @@ func (c *Client) fetch(ctx context.Context, path string, query url.Values, accep
 		if answer.body == nil {
 			return false
 		}
-		answer.cause = "the answer does not fit the request"
+		answer.cause = "the response does not match the request"
 		return accept(answer.body)
 	}
 	return c.ask(ctx, q)

@@ -209,7 +209,7 @@ func resultsAbout(answer *reply, lines []*line) []Result {
 		results[place], fits = lines[place].read(items[place])
 	}
 	if !fits {
-		answer.cause, answer.mayHaveRecorded = "the answer does not fit the request", true
+		answer.cause, answer.mayHaveRecorded = "the response does not match the request", true
 		return nil
 	}
 	return results

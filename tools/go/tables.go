@@ -151,10 +151,10 @@ type Entry struct {
 
 	Currency string `json:"currency"`
 
-	// 1, 2, 3, … without gaps.
+	// The entry's number in its account, from 1 on and without gaps.
 	Number uint64 `json:"number"`
 
-	// Its event in the log.
+	// The sequence of the entry's event in the log.
 	Sequence uint64 `json:"sequence,omitzero"`
 
 	TransactionID string `json:"transaction_id"`
@@ -172,31 +172,32 @@ type Entry struct {
 
 	Reference string `json:"reference"`
 
-	// The day that the client gave.
+	// The value date that the client specified.
 	ValueDate string `json:"value_date,omitzero"`
 
-	// Whether it ignored limits and blocked accounts.
+	// Whether the posting was forced, and so ignored limits and blocked accounts.
 	Force bool `json:"force,omitzero"`
 
-	// In lists: the reference of the hold or the payment that it refers to.
+	// Only in lists of entries: the reference of the referenced hold or payment.
 	OriginalReference string `json:"original_reference,omitzero"`
 
-	// In lists: the total of a hold or an adjustment, or what a void or an expiry released.
+	// Only in lists of entries: the total of a hold or an adjustment, or the amount that a void or an
+	// expiry released.
 	HeldAmount Amount `json:"held_amount,omitzero"`
 
 	// The corrected time of its operation.
 	Time time.Time `json:"time"`
 
-	// The earliest that its true time can be.
+	// The earliest possible true time of the operation.
 	Earliest time.Time `json:"earliest,omitzero"`
 
-	// The latest that its true time can be.
+	// The latest possible true time of the operation.
 	Latest time.Time `json:"latest,omitzero"`
 
-	// Its day in the books.
+	// The date on which the entry is booked.
 	Date string `json:"date,omitzero"`
 
-	// From a pain.001.
+	// Taken from the ISO 20022 pain.001 file that contained the payment.
 	EndToEndID string `json:"end_to_end_id,omitzero"`
 }
 
@@ -226,10 +227,10 @@ type Event struct {
 
 	Final *bool `json:"final,omitzero"`
 
-	// In a rejection, the one at fault.
+	// In a rejection, the account that caused it.
 	Account string `json:"account,omitzero"`
 
-	// The referenced leg; in a rejected group, the leg at fault.
+	// The position of the referenced leg, or in a rejected group of the leg that caused the rejection.
 	Member *int `json:"member,omitzero"`
 
 	Floor json.RawMessage `json:"floor,omitzero"`
@@ -275,19 +276,19 @@ type Event struct {
 
 	Status string `json:"status"`
 
-	// applied, or the first rule that the operation breaks.
+	// Either 'applied', or the code of the first rule that the operation breaks.
 	Code string `json:"code"`
 
 	// Whether the request was a retry.
 	Duplicate bool `json:"duplicate"`
 
-	// Why it was rejected.
+	// Why the operation was rejected.
 	Message string `json:"error"`
 
-	// The field at fault.
+	// The field that caused the rejection.
 	Field string `json:"field,omitzero"`
 
-	// Who sent it.
+	// The principal that sent the operation.
 	Principal string `json:"principal,omitzero"`
 
 	// The legs of a group.
@@ -295,10 +296,10 @@ type Event struct {
 
 	Log json.RawMessage `json:"event,omitzero"`
 
-	// As far as the client may read them.
+	// Only entries that your API key may read are included.
 	Entries []Entry `json:"entries"`
 
-	// In the feed with entries=false.
+	// The operation's postings, which the feed lists instead of entries with entries=false.
 	Steps []json.RawMessage `json:"steps,omitzero"`
 
 	// In a dry run: the accounts whose limits were not checked.
@@ -308,7 +309,7 @@ type Event struct {
 
 	RefundedMembers []json.RawMessage `json:"refunded_members,omitzero"`
 
-	// In a look-up or a search, the pairs that were added later.
+	// The metadata pairs that were added later; only in a look-up or a search.
 	Annotations Metadata `json:"annotations,omitzero"`
 
 	// Whether only the newest annotations are included.
@@ -362,12 +363,12 @@ type HoldState struct {
 
 // Movement is an entry that moved money, with its day in the books.
 type Movement struct {
-	// 1, 2, 3, … without gaps.
+	// The entry's number in its account, from 1 on and without gaps.
 	Number uint64 `json:"number"`
 
 	TransactionID string `json:"transaction_id"`
 
-	// Its day in the books.
+	// The date on which the entry is booked.
 	Date string `json:"date"`
 
 	// The signed change of the balance.
@@ -377,12 +378,12 @@ type Movement struct {
 
 	Reference string `json:"reference,omitzero"`
 
-	// From a pain.001.
+	// Taken from the ISO 20022 pain.001 file that contained the payment.
 	EndToEndID string `json:"end_to_end_id,omitzero"`
 
-	// From a pain.001.
+	// Taken from the ISO 20022 pain.001 file that contained the payment.
 	PaymentInformationID string `json:"payment_information_id,omitzero"`
 
-	// Whether it ignored limits and blocked accounts.
+	// Whether the posting was forced, and so ignored limits and blocked accounts.
 	Force bool `json:"force,omitzero"`
 }

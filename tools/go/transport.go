@@ -87,7 +87,7 @@ func failure(ctx context.Context, err error) reply {
 		err = withURL.Err
 	}
 	if ctx.Err() != nil {
-		return reply{cause: "no answer in time", mayHaveRecorded: !isUnsent}
+		return reply{cause: "no response in time", mayHaveRecorded: !isUnsent}
 	}
 	return reply{cause: err.Error(), mayHaveRecorded: !isUnsent, err: err}
 }
@@ -107,9 +107,9 @@ func replyOf(answer *http.Response, content []byte) reply {
 	if err != nil || problem.Code == "" || problem.Message == "" {
 		problem = nil
 		if status == http.StatusRequestEntityTooLarge {
-			problem = &RefusedError{Status: status, Code: CodeBodyTooLarge, Message: "A proxy refuses the size"}
+			problem = &RefusedError{Status: status, Code: CodeBodyTooLarge, Message: "A proxy refused the request as too large"}
 		}
-		cause := fmt.Sprintf("no syncpay node answers there (%d)", status)
+		cause := fmt.Sprintf("no syncpay node responds there (%d)", status)
 		return reply{problem: problem, cause: cause, mayHaveRecorded: true}
 	}
 	problem.Status = status

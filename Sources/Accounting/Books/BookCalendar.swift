@@ -17,7 +17,7 @@ package struct BookCalendar: Hashable, Sendable {
     let zone: BookZone
   }
 
-  /// The zone of the open days, as the last closing or change of the rule has stated it.
+  /// The time zone of the open days, as set by the last closing or change of the rule.
   package var zone = BookZone.utc
   /// The applied closings, sorted by day and by sequence.
   package private(set) var closings: [Closing] = []

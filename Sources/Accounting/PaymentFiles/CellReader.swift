@@ -83,12 +83,12 @@ struct CellReader {
     case .endOfDay: if options.isHistory { day = day + 1 }
     case _ where !options.isHistory: row.ignoredOffset = text
     case .unknown:
-      throw FileFault("the zone in \(text.shown) is not clear. Write its offset, like +01:00.")
+      throw FileFault("the time zone in \(text.shown) is ambiguous. Write its offset, like +01:00.")
     case .utc(let second):
       guard let zone = options.zone else {
         throw FileFault(
-          "\(text.shown) cannot be converted, because this host has no table of the zone of the"
-            + " books. Install tzdata.")
+          "\(text.shown) cannot be converted, because this host has no data for the time "
+            + "zone of the books. Install tzdata.")
       }
       day = zone.day(at: day.start + Int64(second) * 1_000_000_000)
     }
@@ -120,8 +120,8 @@ struct CellReader {
     // spreadsheet.
     guard options.isTextGuarded != nil || cell.kind == .quoted else {
       throw FileFault(
-        "\(cell.bytes.shown) is ambiguous: its first apostrophe may be a part of the text"
-          + " (--raw-text), or the guard that an export puts before a formula (--guarded-text).")
+        "\(cell.bytes.shown) is ambiguous: its first apostrophe may be a part of the text "
+          + "(--raw-text), or the escape that an export puts before a formula (--guarded-text).")
     }
     given?.bytes.removeFirst()
   }
@@ -133,9 +133,9 @@ struct CellReader {
     let name = cell.trimmed
     if !options.allowsSpreadsheetIDs, SpreadsheetIDs.isScientific(name) {
       throw FileFault(
-        "the account \(name.shown) looks like a long number whose last digits a spreadsheet has"
-          + " dropped. Take it from the original file, or say --allow-spreadsheet-ids if it"
-          + " is meant."
+        "the account \(name.shown) looks like a long number whose last digits a "
+          + "spreadsheet has dropped. Take it from the original file, or pass "
+          + "--allow-spreadsheet-ids if it is correct."
       )
     }
     guard options.compactsIBANs || !options.allowsSimilarNames,
@@ -144,8 +144,9 @@ struct CellReader {
     else { return }
     guard !options.compactsIBANs else { return given = Cell(bytes: iban.compact) }
     throw FileFault(
-      "\(name.shown) would be another account than \(iban.compact.shown). Say --compact-ibans for"
-        + " that one, or --allow-similar-names for the name as it is written.")
+      "\(name.shown) would be another account than \(iban.compact.shown). Pass "
+        + "--compact-ibans to use the latter, or --allow-similar-names to keep the name as it "
+        + "is written.")
   }
 
   private func id(_ given: inout Cell?) throws(FileFault) {
@@ -153,9 +154,9 @@ struct CellReader {
     let id = cell.trimmed
     if !options.allowsSpreadsheetIDs, let damage = SpreadsheetIDs.damage(of: id) {
       throw FileFault(
-        "the id \(id.shown) looks like \(damage) that a spreadsheet has made of another id. Under"
-          + " it, the payment would be made again. Take the ids from the original file, or say"
-          + " --allow-spreadsheet-ids if this one is meant.")
+        "the id \(id.shown) looks like \(damage) that a spreadsheet has converted from "
+          + "another id, so the payment could be made twice. Take the ids from the original "
+          + "file, or pass --allow-spreadsheet-ids if this one is correct.")
     }
     guard cell.isText ? id.count < cell.bytes.count : id.allSatisfy(\.isDigit) else { return }
     given = id.isEmpty ? nil : Cell(bytes: id)
@@ -166,8 +167,8 @@ struct CellReader {
     let given = Cell(bytes: Array(name.utf8))
     guard let cell, !cell.isBlank, cell.trimmed != given.trimmed else { return given }
     throw FileFault(
-      "the sender is \(cell.bytes.shown), and --from says '\(name)'. Leave out --from, or say"
-        + " --ignore-column sender.")
+      "the sender is \(cell.bytes.shown), and --from says '\(name)'. Omit --from, or pass "
+        + "--ignore-column sender.")
   }
 
   private func currency(_ cell: Cell?) -> Cell? {
@@ -186,8 +187,9 @@ struct CellReader {
     }
     if let evidence, let own = amount.mark, own != evidence.mark {
       throw FileFault(
-        "the amount \(cell.bytes.shown) is written for a decimal \(own), and \(evidence.text.shown)"
-          + " in line \(evidence.line) for a decimal \(evidence.mark). Write all in one way.")
+        "the amount \(cell.bytes.shown) is written for a decimal \(own), and "
+          + "\(evidence.text.shown) in line \(evidence.line) for a decimal \(evidence.mark). "
+          + "Use the same decimal mark for all amounts.")
     }
     let decimals = options.currencies[code: code.utf8]?.exponent
     return Cell(bytes: try amount.number(in: code, decimals: decimals, mark: mark))

@@ -61,7 +61,7 @@ package struct PaymentFile {
     if signs.first == UInt8(ascii: "<") {
       guard cells.options.dateColumn == nil || cells.options.datesTransfers else {
         throw FileFault(
-          "a pain.001 has no column of value dates: leave out that --column."
+          "a pain.001 has no column of value dates: omit that --column."
             + (cells.options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
       }
       rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
@@ -138,8 +138,8 @@ package struct PaymentFile {
     // copy with ids, so it uses the row number, which a title or an empty line does not change.
     guard !cells.options.isHistory || surveyor.survey.greatestIDNumber == 0 else {
       throw FileFault(
-        "the file has ids like \(prefix)-2 of its own, which --ids \(prefix) would give too. Give"
-          + " those rows ids that begin otherwise.")
+        "the file already has ids like \(prefix)-2, which --ids \(prefix) would generate "
+          + "too. Give those rows ids with another prefix.")
     }
     lastIDNumber = max(lastIDNumber + 1, cells.options.isHistory ? 0 : payment.line)
     let number = lastIDNumber + surveyor.survey.greatestIDNumber

@@ -287,11 +287,10 @@ package struct Reconciliation {
     else { return }
     isSignDoubtful = true
     problems.insert(
-      "The other sign would match \(count) of the bank's \(bank.items.count) entries, and this one"
-        + " matches \(matchedCount). If money at the bank is a"
-        + " \(mirror.sign == .mirror ? "positive" : "negative") balance of \(mirror.name),"
-        + " say --sign"
-        + " \(mirror.sign.other.rawValue).", at: 0)
+      "The other sign would match \(count) of the bank's \(bank.items.count) entries, and "
+        + "this one matches \(matchedCount). If money at the bank is a "
+        + "\(mirror.sign == .mirror ? "positive" : "negative") balance of \(mirror.name), pass "
+        + "--sign \(mirror.sign.other.rawValue).", at: 0)
   }
 }
 

@@ -57,25 +57,26 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
   package var description: String {
     if let version = otherVersion { return "\(version.sentence)." }
     return switch self {
-    case .noSources: "Give at least one node's data directory."
+    case .noSources: "Specify at least one node's data directory."
     case .file(let error): error.sentence
     case .emptyDirectory(let path):
-      "\(path) is empty: give a node's data directory (it has log/ inside) or a directory of "
-        + "segments (*.lz4)."
+      "\(path) is empty: specify a node's data directory (it has log/ inside) or a "
+        + "directory of segments (*.lz4)."
     case .notALog(let path):
-      "\(path) holds neither log/ nor segments (twenty digits and .lz4): give a node's data "
-        + "directory."
+      "\(path) holds neither log/ nor segments (twenty digits and .lz4): specify a node's "
+        + "data directory."
     case .nothingLogged: "The logs are empty: no batch has been written yet."
     case .incomplete(let first):
-      "The log begins at index \(first.rawValue); ledgers can only be rebuilt from index 1. Give "
-        + "a directory that has the segments before it too."
+      "The log begins at index \(first.rawValue); ledgers can only be rebuilt from index "
+        + "1. Specify a directory that has the segments before it too."
     case .cut(let last, let known, let path):
-      "The logs end at batch \(last.rawValue), and \(path) names batch \(known.rawValue): what was "
-        + "committed after batch \(last.rawValue) is missing. Give another node's directory too; "
-        + "--at event:N and --at-index N show what is there."
+      "The logs end at batch \(last.rawValue), and \(path) names batch \(known.rawValue): "
+        + "what was committed after batch \(last.rawValue) is missing. Specify another node's "
+        + "directory too; --at event:N and --at-index N show the part that exists."
     case .unreadable(let index, let places):
-      "Batch \(index.rawValue) is damaged in every copy given (\(places.joined(separator: "; "))). "
-        + "Give another node's directory too, or run verify."
+      "Batch \(index.rawValue) is corrupted in every copy given "
+        + "(\(places.joined(separator: "; "))). Specify another node's directory too, or run "
+        + "verify."
     case .ledger(let index, let error):
       "The ledger refused batch \(index.rawValue): \(error.sentence)"
     case .record(let index, let error):
@@ -88,19 +89,19 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
       "Node \(node.rawValue) is not in this log. Its nodes are: "
         + known.map { String($0.rawValue) }.joined(separator: ", ") + "."
     case .archiveDiffers(let path):
-      "\(path) is not this log's segment, or not whole: remove it, or give another archive."
+      "\(path) is incomplete or belongs to another log: remove it, or specify another archive."
     case .archiveIsNode(let path):
-      "\(path) is a node's own directory: give another directory for the archive."
+      "\(path) is a node's own directory: specify another directory for the archive."
     case .notSealed(let path):
-      "\(path) has no seal and is not in the archive: run verify, then start the node so that it "
-        + "repairs the log."
+      "\(path) is not sealed and is not in the archive: run verify, then start the node so "
+        + "that it repairs the log."
     case .severalClusters(let places):
-      "The directories are from several clusters (\(places.joined(separator: "; "))): give "
-        + "directories of one cluster."
+      "The directories are from several clusters (\(places.joined(separator: "; "))): "
+        + "specify directories of one cluster."
     case .contradicted(let index, let certain, let other):
-      "\(certain) knows batch \(index.rawValue) of its log to be committed, and \(other), whose "
-        + "log is more recent, does not hold it: the two logs are different histories. Run verify "
-        + "on both."
+      "\(certain) records batch \(index.rawValue) as committed, but the more recent log of "
+        + "\(other) does not contain it: the two logs are different histories. Run verify on "
+        + "both."
     case .evidence(let path, let error): "\(path): \(error.sentence)."
     case .otherVersion(let version): "\(version.sentence)."
     case .checkpointOfFormatOne(let path):
@@ -172,7 +173,7 @@ extension FileError {
   package var sentence: String {
     switch (operation, errno) {
     case (.list, 2): "\(path): there is no such directory."
-    case (.list, 20): "\(path) is a file: give the node's data directory that holds it."
+    case (.list, 20): "\(path) is a file: specify the node's data directory that holds it."
     case (.createDirectory, _), (.syncDirectory, _): "\(self)."
     default: "\(path): cannot \(operation.words) it: \(damage?.reason ?? systemErrorText(errno))."
     }
@@ -186,7 +187,7 @@ extension DecodeError {
     case .truncated(let offset): "it ends too early, at byte \(offset) of the records"
     case .malformedVarint(let offset): "malformed number at byte \(offset) of the records"
     case .invalidField(let field, let offset):
-      "field \(field) at byte \(offset) of the records has a value that no node writes"
+      "field \(field) at byte \(offset) of the records has an invalid value"
     }
   }
 }
@@ -203,7 +204,7 @@ extension LedgerError {
     case .unknownKind(let kind, let sequence):
       "event \(sequence.rawValue) is of kind \(kind), which a newer version wrote"
     case .countMismatch(let expected, let found):
-      "it should hold \(expected) events and holds \(found) or more"
+      "it should hold \(expected) events but holds \(found) or more"
     case .pastUnreadable(let segment):
       "\(SegmentID(segment).fileName) cannot be searched for an old transaction id"
     case .mustReadFiles, .idFileUnreadable:

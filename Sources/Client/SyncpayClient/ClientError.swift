@@ -18,7 +18,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     case .rejected(let event): "\(event.error ?? "rejected") (\(event.code))"
     case .refused(_, let code, let message): "\(message) (\(code))"
     case .inDoubt(let id, let cause): "\(id) may or may not have been applied: \(cause)."
-    case .unavailable(let cause): "no node answered: \(cause)."
+    case .unavailable(let cause): "no node responded: \(cause)."
     case .invalidOptions(let sentence): sentence
     }
   }
@@ -27,7 +27,8 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
   init(_ answer: Answer) {
     self =
       answer.status == 413 && !answer.isOfNode
-      ? .refused(status: 413, code: "body_too_large", message: "A proxy refuses the size")
+      ? .refused(
+        status: 413, code: "body_too_large", message: "A proxy refused the request as too large")
       : ClientError(answer.body, status: answer.status)
   }
 
@@ -35,6 +36,6 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
   init(_ body: JSONDocument?, status: Int) {
     self = .refused(
       status: status, code: body?["code"]?.text ?? "",
-      message: body?["error"]?.text ?? "the node answered \(status)")
+      message: body?["error"]?.text ?? "the node responded with \(status)")
   }
 }

@@ -30,7 +30,7 @@ public struct EventFeed: AsyncSequence, Sendable {
     if let rights, page.rights?.covers(rights) == false {
       throw .refused(
         status: 403, code: "rights_changed",
-        message: "The reader may read less than before; it would pass events or entries")
+        message: "The client's permissions were reduced, so it would miss events or entries")
     }
     page.rights = page.rights ?? rights
     return page
@@ -104,9 +104,9 @@ public struct EventFeed: AsyncSequence, Sendable {
 }
 
 extension LedgerClient {
-  /// Returns the events after a sequence. `prefix`: only those of accounts that begin with it.
-  /// `types`: only these, unless it is empty. `follows` says whether it waits for new events, or
-  /// ends with those that exist when it begins.
+  /// Returns the events after a sequence. `prefix` selects accounts, and `types` selects types of
+  /// events unless it is empty. `follows` says whether it waits for new events, or ends with those
+  /// that exist when it begins.
   public func events(
     after: UInt64 = 0, prefix: String? = nil, types: [String] = [], follows: Bool = true
   ) -> EventFeed {

@@ -10,14 +10,14 @@ extension LedgerAccount {
 }
 
 extension LedgerEntry {
-  /// The field `sequence`. Its event in the log.
+  /// The field `sequence`. The sequence of the entry's event in the log.
   public var sequence: Int? { source["sequence"]?.integer }
   /// The field `member`. The position of its leg in a group.
   public var member: Int? { source["member"]?.integer }
-  /// The field `force`. Whether it ignored limits and blocked accounts.
+  /// The field `force`. Whether the posting was forced, and so ignored limits and blocked accounts.
   public var isForced: Bool { source["force"]?.bool == true }
-  /// The field `held_amount`. In lists: the total of a hold or an adjustment, or what a void or an
-  /// expiry released.
+  /// The field `held_amount`. Only in lists of entries: the total of a hold or an adjustment, or
+  /// the amount that a void or an expiry released.
   public var heldAmount: ExactAmount? { source["held_amount"]?.amount }
 }
 
@@ -42,9 +42,10 @@ extension LedgerEvent {
   public var payment: String? { source["payment"]?.text }
   /// The field `final`.
   public var isFinal: Bool { source["final"]?.bool == true }
-  /// The field `account`. In a rejection, the one at fault.
+  /// The field `account`. In a rejection, the account that caused it.
   public var account: String? { source["account"]?.text }
-  /// The field `member`. The referenced leg; in a rejected group, the leg at fault.
+  /// The field `member`. The position of the referenced leg, or in a rejected group of the leg that
+  /// caused the rejection.
   public var member: Int? { source["member"]?.integer }
   /// The field `floor`.
   public var floor: String? { source["floor"]?.text }
@@ -82,15 +83,16 @@ extension LedgerEvent {
   public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
   /// The field `status`.
   public var status: String? { source["status"]?.text }
-  /// The field `field`. The field at fault.
+  /// The field `field`. The field that caused the rejection.
   public var field: String? { source["field"]?.text }
-  /// The field `principal`. Who sent it.
+  /// The field `principal`. The principal that sent the operation.
   public var principal: String? { source["principal"]?.text }
   /// The field `unchecked`. In a dry run: the accounts whose limits were not checked.
   public var unchecked: [String]? { source["unchecked"]?.all(\.text) }
   /// The field `refunded`.
   public var refunded: ExactAmount? { source["refunded"]?.amount }
-  /// The field `annotations`. In a look-up or a search, the pairs that were added later.
+  /// The field `annotations`. The metadata pairs that were added later; only in a look-up or a
+  /// search.
   public var annotations: [String: String]? { source["annotations"]?.pairs }
   /// The field `annotations_truncated`. Whether only the newest annotations are included.
   public var isAnnotationsTruncated: Bool { source["annotations_truncated"]?.bool == true }
@@ -114,28 +116,28 @@ extension LedgerStatement.Line {
   public var account: String? { source["account"]?.text }
   /// The field `currency`.
   public var currency: String? { source["currency"]?.text }
-  /// The field `sequence`. Its event in the log.
+  /// The field `sequence`. The sequence of the entry's event in the log.
   public var sequence: Int? { source["sequence"]?.integer }
   /// The field `held_in`.
   public var heldIn: ExactAmount? { source["held_in"]?.amount }
   /// The field `held_out`.
   public var heldOut: ExactAmount? { source["held_out"]?.amount }
-  /// The field `earliest`. The earliest that its true time can be.
+  /// The field `earliest`. The earliest possible true time of the operation.
   public var earliest: String? { source["earliest"]?.text }
-  /// The field `latest`. The latest that its true time can be.
+  /// The field `latest`. The latest possible true time of the operation.
   public var latest: String? { source["latest"]?.text }
-  /// The field `force`. Whether it ignored limits and blocked accounts.
+  /// The field `force`. Whether the posting was forced, and so ignored limits and blocked accounts.
   public var isForced: Bool { source["force"]?.bool == true }
-  /// The field `value_date`. The day that the client gave.
+  /// The field `value_date`. The value date that the client specified.
   public var valueDate: String? { source["value_date"]?.text }
-  /// The field `original_reference`. In lists: the reference of the hold or the payment that it
-  /// refers to.
+  /// The field `original_reference`. Only in lists of entries: the reference of the referenced hold
+  /// or payment.
   public var originalReference: String? { source["original_reference"]?.text }
-  /// The field `end_to_end_id`. From a pain.001.
+  /// The field `end_to_end_id`. Taken from the ISO 20022 pain.001 file that contained the payment.
   public var endToEndID: String? { source["end_to_end_id"]?.text }
 }
 
 extension LedgerMovements.Movement {
-  /// The field `force`. Whether it ignored limits and blocked accounts.
+  /// The field `force`. Whether the posting was forced, and so ignored limits and blocked accounts.
   public var isForced: Bool { source["force"]?.bool == true }
 }

@@ -167,13 +167,13 @@ extension LedgerClient {
     let text = try await read(request, wait: .seconds(2)) {
       $0.text.contains("\n— ") ? $0.text : nil
     }
-    var why = "it is of another operation"
+    var why = "it belongs to another operation"
     do {
       let verified = try VerifiedReceipt(receipt: text, policy: policy, anyOutcome: anyOutcome)
       if verified.transactionID == id { return (text, verified) }
     } catch { why = error.description }
     throw .refused(
-      status: 200, code: "receipt_invalid", message: "The receipt proves nothing: \(why)")
+      status: 200, code: "receipt_invalid", message: "The receipt cannot be verified: \(why)")
   }
 
   /// Returns the cluster's name.

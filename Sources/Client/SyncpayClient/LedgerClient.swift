@@ -37,7 +37,7 @@ public final class LedgerClient: Sendable {
     let seeds = options.nodes.compactMap { NodeAddress(typed: $0) }
     guard seeds.count == options.nodes.count, !seeds.isEmpty, options.timeout > .zero else {
       throw .invalidOptions(
-        "give a time limit, and nodes as http://HOST:PORT or https://HOST:PORT.")
+        "specify a positive timeout, and nodes as http://HOST:PORT or https://HOST:PORT.")
     }
     let tls = ClientTLSFiles(
       authorities: options.authoritiesFile, certificate: options.certificateFile,
@@ -57,7 +57,7 @@ public final class LedgerClient: Sendable {
     (self.seeds, self.timeout, self.makeKey) = (seeds, timeout, makeKey)
   }
 
-  /// Runs `body` with a client, and closes that afterwards.
+  /// Runs `body` with a client, and then closes the client.
   public static func with<Result>(
     _ options: Options, _ body: (LedgerClient) async throws -> Result
   ) async throws -> Result {
@@ -88,8 +88,9 @@ public final class LedgerClient: Sendable {
 
   // MARK: Retrying
 
-  /// Reads from any node. `wait` says how long a node may wait before it answers. `absent` gets the
-  /// responses with the status 404. `refusesOthers`: see ``retry(wait:refusesOthers:_:judge:)``.
+  /// Reads from any node. `wait` says how long a node may wait before it responds. `absent` gets
+  /// the responses with the status 404. For `refusesOthers`, see
+  /// ``retry(wait:refusesOthers:_:judge:)``.
   package func read<Value>(
     _ request: NodeRequest, wait: Duration = .zero, refusesOthers: Bool = false,
     absent: (JSONDocument) -> Value? = { _ in nil }, _ parse: (Answer) -> Value?
@@ -116,7 +117,8 @@ public final class LedgerClient: Sendable {
     else { return outcome.failureReason }
     guard answer.refusesPosition else { throw ClientError(answer) }
     return
-      "it is older than 1.3.0, and cannot check a position; upgrade it, or give a plain sequence"
+      "the node is older than 1.3.0, and cannot check a position; upgrade it, or specify a "
+      + "plain sequence"
   }
 
   /// Sends a request to the nodes in turn, until `judge` returns no reason to retry. With
@@ -137,7 +139,8 @@ public final class LedgerClient: Sendable {
         found = try await nodes(http, isStale: !isFirst, within: rounds.timeLeft, &causes) ?? found
         if refusesOthers, found.isOtherLedger {
           throw .refused(
-            status: 421, code: "other_ledger", message: "Another cluster is at the nodes' addresses"
+            status: 421, code: "other_ledger",
+            message: "The nodes' addresses now belong to another cluster"
           )
         }
         rounds.nodes = found.nodes.isEmpty ? seeds : found.nodes

@@ -18,7 +18,7 @@ extension LedgerOperation {
     among shares: [(receiver: String, share: Int)]
   ) throws(ClientError) -> [LedgerOperation] {
     guard let units = amount.units(withDecimals: decimals), units >= 0 else {
-      throw .invalidOptions("\(amount) is no amount with \(decimals) decimals")
+      throw .invalidOptions("\(amount) is not an amount with \(decimals) decimals")
     }
     let total = shares.reduce(Int128(0)) { $0 + Int128($1.share) }
     guard shares.allSatisfy({ $0.share >= 0 }), (1...Int128(Int.max)).contains(total) else {

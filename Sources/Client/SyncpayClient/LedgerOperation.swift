@@ -1,7 +1,7 @@
 import LedgerRecords
 
-/// One thing to ask of the ledger. It has its id from its creation on, so sending the same value
-/// again is always safe. A currency is USD if it is nil.
+/// A request to the ledger. It gets its id when it is created, so sending the same value again is
+/// always safe. A currency of nil means USD.
 public struct LedgerOperation: Sendable {
   /// How far an account's available money may fall.
   public enum Floor: Sendable {

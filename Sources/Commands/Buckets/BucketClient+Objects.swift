@@ -41,7 +41,9 @@ extension BucketClient {
       else { return }
       guard let token = page["NextContinuationToken"].first,
         request.query.updateValue(token, forKey: "continuation-token") != token
-      else { throw .refused("the store does not continue its list of \(url(of: prefix)).") }
+      else {
+        throw .refused("the object store returned an incomplete listing of \(url(of: prefix)).")
+      }
     }
   }
 
@@ -94,7 +96,8 @@ extension BucketClient {
         let fields: [String: String] = condition.merging(creationFields) { $1 }
         let isConfirmed: Bool = try put(key, bytes, 0..<bytes.byteCount, fields: fields).isConfirmed
         if !isConfirmed, try get(key, 0..<1)?.wholeCount != bytes.byteCount {
-          throw BucketError.unreachable("the store has accepted \(url(of: key)), and lacks it.")
+          throw BucketError.unreachable(
+            "the object store accepted \(url(of: key)), but does not have it.")
         }
         sent(bytes.byteCount)
         return true

@@ -56,7 +56,8 @@ package final class BucketClient: Sendable {
       getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
     if case let probe = StoreDocument(Array("<a/>".utf8)), probe.root.isEmpty {
-      throw .settings("a store answers in XML, which needs the library Expat: install libexpat1.")
+      throw .settings(
+        "reading an object store's XML responses needs the library Expat: install libexpat1.")
     }
     (bucket, self.patience) = (url.bucket, patience)
     settings = try BucketSettings(bucket: bucket, variable)
@@ -203,15 +204,15 @@ package final class BucketClient: Sendable {
       said = said.replacing(secret, with: "…").replacing(secret.queryEncoded, with: "…")
     }
     var sentence =
-      "\(settings.server.url) answered \(answer.status) to \(request.method)"
-      + " \(url(of: request.query["prefix"] ?? request.key))"
+      "\(settings.server.url) responded with \(answer.status) to \(request.method) "
+      + "\(url(of: request.query["prefix"] ?? request.key))"
       + (said.isEmpty ? "." : " (\(String(said.prefix(300)).printable)).")
     if let region = answer.fields["x-amz-bucket-region"] ?? document["Region"].first,
       !region.isEmpty, region != settings.region
     {
       sentence += " Set AWS_REGION=\(String(region.prefix(40)).printable)."
     } else if isSuccess, code.isEmpty {
-      sentence += " That is no whole answer of S3: check AWS_ENDPOINT_URL."
+      sentence += " That is not a complete S3 response: check AWS_ENDPOINT_URL."
     } else if answer.status / 100 == 3 {
       sentence += " Redirects are not followed: check AWS_ENDPOINT_URL."
     }

@@ -51,10 +51,10 @@ extension BucketError {
     let reason: String =
       switch silence.cause {
       case .untrustedCertificate:
-        "its certificate has expired, is not for this address, or is not of an authority that is"
-          + " trusted here: name the authority's file with AWS_CA_BUNDLE"
+        "its certificate has expired, is not for this address, or was not issued by a "
+          + "trusted CA: set AWS_CA_BUNDLE to the CA's file"
       // A connection that is closed during the handshake looks like a server without TLS.
-      case .noTLS: "the TLS handshake has failed"
+      case .noTLS: "the TLS handshake failed"
       case .tlsAlert(let alert): "it ends the TLS handshake with the alert \(alert)"
       case .other: silence.reason
       }

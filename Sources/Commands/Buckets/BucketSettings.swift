@@ -39,7 +39,7 @@ struct BucketSettings: Sendable {
     authorities = variable("AWS_CA_BUNDLE") ?? profile["ca_bundle"]
     attemptCountMax = (variable("AWS_MAX_ATTEMPTS") ?? profile["max_attempts"]).map { Int($0) ?? 0 }
     guard attemptCountMax ?? 1 > 0 else {
-      throw .settings("AWS_MAX_ATTEMPTS must be a number from 1 on.")
+      throw .settings("AWS_MAX_ATTEMPTS must be at least 1.")
     }
 
     let own =
@@ -94,7 +94,8 @@ struct BucketSettings: Sendable {
     return try Self.address(own, of: "sts", in: region)
   }
 
-  /// Returns a client that must be closed. `silence`: a request ends after so long without a byte.
+  /// Returns a client that must be closed. A request fails if no byte arrives for the duration
+  /// `silence`.
   func client(for server: NodeAddress, silence: Duration?) throws(BucketError) -> NodeClient {
     do {
       return try NodeClient(

@@ -124,9 +124,10 @@ final class CredentialSource: Sendable {
       throw .settings("the access key's id or the session token has characters outside ASCII.")
     }
     throw .settings(
-      "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or"
-        + " AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or put keys or a credential_process into"
-        + " \(settings.profilePlace). No metadata service is asked.")
+      "there are no credentials for the bucket. Set AWS_ACCESS_KEY_ID and "
+        + "AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or put keys "
+        + "or a credential_process into \(settings.profilePlace). Instance metadata is never "
+        + "used.")
   }
 
   private static func run(_ command: String) throws(BucketError) -> Credentials {
@@ -171,7 +172,7 @@ final class CredentialSource: Sendable {
       response = try http.sendBlocking(
         request, to: server, within: .seconds(10), byteCountMax: Self.byteCountMax)
     } catch {
-      throw BucketError(error, subject: "\(server.url) gives no credentials")
+      throw BucketError(error, subject: "\(server.url) returned no credentials")
     }
     let document: StoreDocument = StoreDocument(response.body)
     let values: [String?] = Credentials.names.map {
@@ -181,7 +182,7 @@ final class CredentialSource: Sendable {
     let said: String = (document["Error/Code"] + document["Error/Message"]).joined(separator: ": ")
       .replacing(token, with: "…")
     let sentence: String =
-      "\(server.url) gives no credentials for \(role): it answered \(response.status)"
+      "\(server.url) returned no credentials for \(role): it responded with \(response.status)"
       + (said.isEmpty ? "." : " (\(String(said.prefix(300)).printable)).")
     let isPassing: Bool =
       response.status >= 429

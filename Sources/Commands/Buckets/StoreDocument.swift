@@ -19,7 +19,7 @@ package struct StoreDocument: Sendable {
       for (_, event) in try reader.read(Array(bytes.drop { $0 <= 0x20 })) + reader.read([]) {
         switch event {
         case .start(_, let name, _):
-          guard path.count < Self.depthMax else { throw FileFault("it is nested too deeply.") }
+          guard path.count < Self.depthMax else { throw FileFault("the XML is nested too deeply.") }
           (path, text, root) = (path + [name], [], path.first ?? name)
           if path.count == 2, name == "Contents" { contents.append([:]) }
         case .text(let more): text += more

@@ -14,8 +14,8 @@ package struct ServerEncryption: Sendable {
       key != "", (key ?? "").utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
     else {
       throw .settings(
-        "--sse is AES256, aws:kms or aws:kms:dsse. The last two take a key's id or ARN in"
-          + " --sse-kms-key-id.")
+        "--sse must be AES256, aws:kms or aws:kms:dsse. The last two take a key's id or "
+          + "ARN in --sse-kms-key-id.")
     }
     let field: String = "x-amz-server-side-encryption"
     fields = [field: name, field + "-aws-kms-key-id": key].compactMapValues(\.self)

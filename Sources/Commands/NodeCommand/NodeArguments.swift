@@ -35,11 +35,13 @@ package struct NodeArguments: ParsableArguments {
 
   @Flag(
     help: ArgumentHelp(
-      "Accepts this node's log as complete, after a restore or a loss of acknowledged entries.",
+      "Accepts this node's log as complete, after a restore or a loss of acknowledged log "
+        + "entries.",
       discussion: """
-        Use it for one start, if a majority is in this state and no leader can be elected: see \
-        Backups.md and Troubleshoot.md. The log then gets a restore mark. HAZARD: acknowledged \
-        payments that are in no node's log any more are lost permanently.
+        Use it for a single start, if a majority of the nodes was restored or lost entries, so \
+        that no leader can be elected. The log then gets a restore mark. Warning: acknowledged \
+        payments that are no longer in any node's log are lost permanently. See Backups.md and \
+        Troubleshoot.md.
         """))
   var vouchForLog = false
 
@@ -48,7 +50,7 @@ package struct NodeArguments: ParsableArguments {
       "Makes this node the only voter, after a majority is lost permanently.",
       discussion: """
         Use it for one start. It writes a change of members into the log, and every audit shows \
-        it. HAZARD: payments that the lost nodes had acknowledged and this node did not have are \
+        it. Warning: payments that the lost nodes had acknowledged and this node did not have are \
         lost permanently. Never start any of the other nodes again on its old data directory. See \
         Troubleshoot.md.
         """))
@@ -146,7 +148,8 @@ package struct NodeArguments: ParsableArguments {
       NodeLog.level.withLock { $0 = level }
       logger.notice("log.level was read again", metadata: ["level": "\(level)"])
     } catch {
-      logger.error("the settings are invalid; log.level stays", metadata: ["reason": "\(error)"])
+      logger.error(
+        "the settings are invalid, so log.level is unchanged", metadata: ["reason": "\(error)"])
     }
   }
 

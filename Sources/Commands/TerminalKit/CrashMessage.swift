@@ -12,11 +12,11 @@ package enum CrashMessage {
   nonisolated(unsafe) private static var lines: (memory: Line, fault: Line) = (nil, nil)
   nonisolated(unsafe) private static var earlier: [Int32: sigaction] = [:]
 
-  /// Installs the handler, or changes its lines. `format` makes a line of a sentence, as a format
-  /// of strftime(3).
+  /// Installs the crash handler, or replaces its messages. `format` turns a message into the line
+  /// to print, which may contain strftime(3) fields.
   package static func prepare(_ format: (String) -> String) {
     lines = (
-      strdup(format("too little memory: raise the limit of the process, or add memory") + "\n"),
+      strdup(format("out of memory: raise the limit of the process, or add memory") + "\n"),
       strdup(format("the program has crashed; please report this, with its version") + "\n")
     )
     guard earlier.isEmpty else { return }

@@ -14,7 +14,8 @@ package struct TypedCommand {
   /// The names of the subcommands, and then all other arguments.
   package let arguments: [String]
 
-  /// `shared` is the options with a value that may also precede a subcommand.
+  /// Parses a command line. `shared` lists the options with a value that may also precede a
+  /// subcommand.
   package init(_ typed: [String], of root: any ParsableCommand.Type, shared: Set<String> = []) {
     var (command, names, options, rest) = (root, [String](), [String](), typed[...])
     while let word = rest.first, !command.configuration.subcommands.isEmpty {

@@ -11,20 +11,21 @@ struct ArchiveCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "archive",
     abstract: "Copy sealed segments to an archive, with stronger compression.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-audit archive data/node1 /mnt/archive/payments",
+      """
       Hashes and proofs do not change, because they cover the uncompressed records. Each segment \
       is verified while it is read, written to a temporary file, synced to disk, and read again \
       byte by byte. Only then does it get its final name. An interrupted run continues where it \
-      stopped. The log itself is not changed, and unsealed segments are left out. The archive can \
+      stopped. The log itself is not changed, and unsealed segments are omitted. The archive can \
       be read like any log.
 
-      Exit status: 0 all sealed segments are in the archive, 2 a file could not be read or \
-      written.
+      Exit status: 0 all sealed segments are in the archive, 2 a file could not be read or written.
 
-      Examples:
-        syncpay-audit archive data/node1 /mnt/archive/payments
+      More examples:
         syncpay-audit verify /mnt/archive/payments
-      """)
+      """,
+      page: "Outputs"))
 
   @Argument(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
   var directory: String

@@ -39,7 +39,8 @@ func attach(_ path: String, allowsDamage: Bool = false) throws -> BucketHistory?
   }
 }
 
-/// Prints an error. `isVerdict`: damage is a finding, and not only a file that cannot be read.
+/// Prints an error. With `isVerdict`, corruption is reported as a finding rather than as an
+/// unreadable file.
 func complain(of error: BucketError, isVerdict: Bool) -> ExitCode {
   Terminal.complain(error.failure.message)
   return switch error {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import Audit
 import HostFiles
 import Reports
@@ -8,7 +9,9 @@ struct ConsistencyCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "consistency",
     abstract: "Check that a newer signed checkpoint only extends an older one.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-audit consistency old.checkpoint proof.txt --policy trusted.txt",
+      """
       Takes an older checkpoint, and a node's proof that leads from its size to the newest \
       checkpoint (GET /v1/consistency?from=SIZE; an add-checkpoint request of C2SP tlog-witness). \
       No log is needed: with a saved checkpoint you can check at any later time that nothing \
@@ -18,14 +21,15 @@ struct ConsistencyCommand: ParsableCommand {
       that lead to the current members.
 
       Exit status: 0 consistent, 1 not consistent, 2 a file could not be read, 4 fewer signatures \
-      than the policy requires, 5 the policy is out of date and no signed changes lead to the \
-      members who signed, 7 the checkpoints belong to another log than the policy.
+      than the policy requires, 5 the policy is out of date and no signed membership changes \
+      connect it to the members who signed, 7 the checkpoints belong to another log than the \
+      policy.
 
-      Examples:
+      To get its input files:
         curl -s http://127.0.0.1:5001/v1/checkpoint > old.checkpoint
         curl -s "http://127.0.0.1:5001/v1/consistency?from=$(sed -n 2p old.checkpoint)" > proof.txt
-        syncpay-audit consistency old.checkpoint proof.txt --policy trusted.txt
-      """)
+      """,
+      page: "Audit"))
 
   @Argument(help: "The older checkpoint.")
   var old: String

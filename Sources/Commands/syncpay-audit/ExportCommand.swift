@@ -26,17 +26,18 @@ struct ExportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "export",
     abstract: "Write all entries for a bookkeeping tool or a database.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-audit export data/node1 --to hledger --output 2026-12.journal",
+      """
       The log is replayed up to its newest signed checkpoint, and must agree with it. PATH gets \
       its name when it is complete. PATH.manifest then has the file's SHA-256 and that checkpoint. \
       With --since, PATH has only the entries after an earlier export.
 
-      Exit status: 0 written; 1 the log contradicts the checkpoint; 2 a file could not be read or \
-      written; 3 the log is cut; 4 no checkpoint has enough signatures; 7 --since names an export \
-      of another log; 64 invalid command line, or PATH exists.
-
-      Example: syncpay-audit export data/node1 --to hledger --output 2026-12.journal
-      """)
+      Exit status: 0 written; 1 the log conflicts with the checkpoint; 2 a file could not be read \
+      or written; 3 the log is truncated; 4 no checkpoint has enough signatures; 7 --since names \
+      an export of another log; 64 invalid command line, or PATH exists.
+      """,
+      page: "MonthEnd"))
 
   @OptionGroup var log: LogArguments
 
@@ -49,11 +50,17 @@ struct ExportCommand: ParsableCommand {
   @Option(help: ArgumentHelp("The manifest of an earlier export.", valueName: "manifest"))
   var since: String?
 
-  @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp(
+      "The trust policy for checking signatures; default: the one beside the log.",
+      valueName: "file"))
   var policy: String?
 
   @Option(
-    help: "For hledger. With accountants, what an account has sent is positive, and so the bank is."
+    help: """
+      The sign convention for hledger. With 'accountants', debits are positive, and so is the \
+      bank's balance.
+      """
   )
   var signs: Signs = .ledger
 
@@ -109,7 +116,7 @@ struct ExportCommand: ParsableCommand {
       manifest["zone"]?.text ?? "UTC" != written.zone
     {
       Terminal.complain(
-        "warning: the earlier export has the dates of another --zone, so a date may go back.")
+        "warning: the earlier export used another --zone, so dates may be out of order.")
     }
     guard !written.asserts, let last = assertedThrough, written.firstDay < last else { return }
     Terminal.complain(
@@ -123,9 +130,9 @@ struct ExportCommand: ParsableCommand {
     guard let since else { return .zero }
     guard let note = earlierManifest?["checkpoint"]?.text,
       let end = try? LogCheckpoint(SignedNote(parsing: note))
-    else { throw failure(.unreadable, "\(since) cannot be read, or is no manifest.") }
+    else { throw failure(.unreadable, "\(since) cannot be read, or is not a manifest.") }
     guard log.hash(at: end.index) == end.hash else {
-      throw failure(.otherLog, "\(since) is of another log, or of a longer one.")
+      throw failure(.otherLog, "\(since) belongs to another log, or to a longer one.")
     }
     return end.index
   }
@@ -150,7 +157,7 @@ struct ExportCommand: ParsableCommand {
       throw failure(.cut, "the log ends before \(newest.path).")
     }
     guard hash == newest.checkpoint.hash else {
-      throw failure(.fault, "the log contradicts \(newest.path).")
+      throw failure(.fault, "the log conflicts with \(newest.path).")
     }
     let partial = "\(output).\(getpid()).partial"
     let interruption = Interruption.onEnd { unlink(partial) }
@@ -215,7 +222,7 @@ struct ExportCommand: ParsableCommand {
     }
     if let problem { throw problem }
     guard reached.digest == end.checkpoint.ledgerDigest else {
-      throw failure(.fault, "the replayed ledger contradicts \(end.path).")
+      throw failure(.fault, "the replayed ledger conflicts with \(end.path).")
     }
     try file.finish()
     let time = TimeText.text(nanoseconds: reached.time)
@@ -259,7 +266,7 @@ struct ExportCommand: ParsableCommand {
         + "\(end.signers.joined(separator: ", ")) signed." + " That was at \(written.time).")
     if leftOut > 0 {
       Terminal.complain(
-        "note: \(leftOut) later events are committed, but not signed yet, and are left out.")
+        "note: \(leftOut) later events are committed, but not signed yet, and are omitted.")
     }
   }
 }

@@ -12,31 +12,17 @@ struct FindCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "find",
     abstract: "Find events by id, sequence, time or account, or search operations.",
-    discussion: """
-      Each sealed segment has an index, so only the parts that may contain the event are read and \
-      checked. Unsealed segments are read completely. The output states how many bytes were read.
+    discussion: Help.text(
+      example: "syncpay-audit find data/node1 --account alice --newest-first --limit 20",
+      """
+      Searches by --id, --sequence, --time or --account use the segments' indexes, and do not show \
+      outcomes. --id lists the deciding request first, then its retries. --time finds the first \
+      event at or after that time.
 
-      --id finds all payments with this id, starting with the one that decided the outcome. --time \
-      finds the first event in the log with this corrected time or a later one. --account finds \
-      the operations and expiries of this account.
-
-      The indexes do not say whether the ledger applied or rejected a payment: timeline shows the \
-      outcome. The log is replayed for expiries, and to give a balancing operation its \
-      amount. A time without zone is UTC, and a date means its beginning in UTC.
-
-      With any other filter it replays the certainly committed log, and finds the operations that \
-      `syncpay find` finds, with their outcomes. \(SearchOptions.discussion)
-
-      Exit status: 0 searched, whether or not anything was found, 2 a file could not be read, 3 \
-      the log is cut.
-
-      Examples:
-        syncpay-audit find data/node1 --id txn_01M830WZYRGGB6WNT8GSBSMCP7
-        syncpay-audit find data/node1 --sequence 1200000 --format json
-        syncpay-audit find data/node1 --time 2026-01-02T03:04:05Z
-        syncpay-audit find data/node1 --account alice --newest-first --limit 20
-        syncpay-audit find data/node1 --metadata order=17
-      """)
+      Any other filter replays the committed log, and finds what `syncpay find` would find. \
+      \(SearchOptions.discussion)
+      """,
+      page: "Audit"))
 
   @Argument(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
   var directory: String
@@ -73,7 +59,7 @@ struct FindCommand: ParsableCommand {
     let hasFilter = try !search.query().isEmpty
     guard [id != nil, sequence != nil, moment != nil, hasFilter].count(where: { $0 }) == 1
     else {
-      throw ValidationError("Give one of --id, --sequence, --time and --account, or filters.")
+      throw ValidationError("Pass one of --id, --sequence, --time and --account, or filters.")
     }
     guard limit > 0 else { throw ValidationError("--limit must be positive.") }
   }

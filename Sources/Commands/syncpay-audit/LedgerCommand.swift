@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import Audit
 import Bytes
 import LedgerRecords
@@ -9,30 +10,16 @@ struct LedgerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "ledger",
     abstract: "Rebuild balances and postings from the segments alone.",
-    discussion: """
-      The balances of each currency must sum to zero; otherwise the exit status is 1. Payments \
-      that the given directories do not prove to be committed are pending. The report states how \
-      many there are and why, and leaves them out unless --include-uncommitted is given. Give the \
-      directories of all voters, so that no acknowledged payment is pending. To copy the directory \
-      of a running node, copy evidence/ first, then journal/, then log/, and hardstate last. If a \
-      log is cut or damaged in every copy, the report shows only that (exit status 3 or 2); --at \
-      event:N still shows the balances up to an event before the fault.
+    discussion: Help.text(
+      example: "syncpay-audit ledger data/node1 data/node2 data/node3",
+      """
+      Specify the directories of all voters, so that no acknowledged payment counts as pending. A \
+      balance at a time is a range, because timestamps have error bounds. If the log is truncated \
+      or corrupted, --at event:N still shows the balances before that point.
 
-      A balance at a time is a range, because a stamp proves the time of a payment only within its \
-      error bound. If the interval of a payment contains the requested time, the payment may have \
-      been made before or after it. Such payments are listed and are not part of any balance; the \
-      least and the greatest balance allow for each of them independently. If an unsynchronized \
-      clock stamped a payment, the stamp of its batch is its latest possible time. If that stamp \
-      proves nothing either, the time of the payment is unknown, and it is listed separately. A \
-      time before the log's first event or after its last one is reported. An event after the last \
-      one is refused (exit status 2).
-
-      Examples:
-        syncpay-audit ledger data/node1 data/node2 data/node3
-        syncpay-audit ledger data/node1 --at 2026-01-02T03:04:05Z
-        syncpay-audit ledger data/node1 --at event:1000 --format json
-        syncpay-audit ledger data/node1 --account alice
-      """)
+      The exit status is 1 unless the balances of each currency sum to zero.
+      """,
+      page: "Outputs"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -1,5 +1,6 @@
 import Buckets
 import ArgumentParser
+import TerminalKit
 import Audit
 import ClockAudit
 import HostFiles
@@ -9,16 +10,16 @@ struct MeasurementsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "measurements",
     abstract: "Show the raw clock measurements in a node's journal.",
-    discussion: """
-      Lists each answer of another node, a time server or the kernel as it was received: how far \
+    discussion: Help.text(
+      example: "syncpay-audit measurements data/node1 --format json",
+      """
+      Lists each response of another node, a time server or the kernel as it was received: how far \
       the source's clock was ahead of the node's own raw clock, the round-trip time, and the error \
       that the source reported for itself. The node computed its corrected time from these \
       measurements. The journal is the directory journal/ next to log/; `verify` checks its hashes \
       too.
-
-      Example:
-        syncpay-audit measurements data/node1 --format json
-      """)
+      """,
+      page: "Nodes"))
 
   @Argument(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
   var directory: String
@@ -34,7 +35,7 @@ struct MeasurementsCommand: ParsableCommand {
 
   func run() throws {
     guard !BucketURL.isMeant(by: directory) else {
-      throw ValidationError("A backup has no journal: give a node's data directory.")
+      throw ValidationError("A backup has no journal: specify a node's data directory.")
     }
     try syncpay_audit.run { () throws(AuditError) in
       let source = try LogSource(directory, in: hostFiles)

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import Audit
 import Bytes
 
@@ -7,14 +8,16 @@ struct ReplayCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "replay",
     abstract: "Rebuild the ledger as a node does when it starts, and print its digest.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-audit replay data/node1",
+      """
       The digest equals that of a running node that has applied the same index. Without --at-index \
       the replay ends at the last batch that is certainly committed.
 
-      Examples:
-        syncpay-audit replay data/node1
+      More examples:
         syncpay-audit replay data/node1 --at-index 1200 --format json
-      """)
+      """,
+      page: "Outputs"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -16,20 +16,22 @@ struct SegmentCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "segment",
     abstract: "Check and replay one segment alone, and write tables in Arrow's streaming format.",
-    discussion: """
-      The replay begins with the segment's claims: what it needs of the ledger before it. Backups \
-      and archives have them in claims/, and 'verify --write-claims' makes them. Only the joins of \
-      syncpay-spark prove them.
+    discussion: Help.text(
+      example:
+        "syncpay-audit segment backup/log/00000000000000000001.lz4 --table entries > e.arrows",
+      """
+      The replay begins with the segment's claims: the parts of the earlier ledger state that it \
+      uses. Backups and archives have them in claims/, and 'verify --write-claims' makes them. \
+      This command does not prove them, but syncpay-spark does.
 
       Each table is a stream with its name in the schema's metadata. With several tables, streams \
       follow each other, and a table may have more than one.
 
-      Exit status: 0 the bytes are right and the replay agrees with the footer; 1 damaged; 2 a \
-      file could not be read, or there are no claims; 9 a newer version wrote it; 11 the claims \
-      are false, or else the footer. The summary is written in each case.
-
-      Example: syncpay-audit segment backup/log/00000000000000000001.lz4 --table entries > e.arrows
-      """)
+      Exit status: 0 the bytes are right and the replay agrees with the footer; 1 corrupted; 2 a \
+      file could not be read, or there are no claims; 9 a newer version wrote it; 11 the claims or \
+      the footer are wrong. The summary is written in each case.
+      """,
+      page: "Analytics"))
 
   @Argument(help: "The segment's file, with the name that it has in its log.")
   var file: String
@@ -40,7 +42,10 @@ struct SegmentCommand: ParsableCommand {
       valueName: "name"))
   var table: [SegmentTable] = []
 
-  @Option(help: ArgumentHelp("Its claims; default: in claims/ near it.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp(
+      "The segment's claims file; default: the one in claims/ beside the segment.",
+      valueName: "file"))
   var claims: String?
 
   @Option(help: ArgumentHelp("The first batch of the next segment.", valueName: "index"))
@@ -50,7 +55,8 @@ struct SegmentCommand: ParsableCommand {
   var through = UInt64.max
 
   @Option(
-    help: ArgumentHelp("A batch whose state the summary gives; repeatable.", valueName: "index"))
+    help: ArgumentHelp(
+      "Also report the hashes after this batch in the summary; repeatable.", valueName: "index"))
   var mark: [UInt64] = []
 
   @Option(help: ArgumentHelp("Skip a segment that ends before this time.", valueName: "ns"))
@@ -59,10 +65,10 @@ struct SegmentCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Skip a segment that begins after this time.", valueName: "ns"))
   var to: Int64?
 
-  @Option(help: "As for 'skew'.", transform: toleranceArgument)
+  @Option(help: "A named tolerance, as for 'skew'.", transform: toleranceArgument)
   var tolerance: ClockTolerance?
 
-  @Option(help: "As for 'skew'.", transform: profileArgument)
+  @Option(help: "A named tolerance, as for 'skew'.", transform: profileArgument)
   var profile: ClockTolerance?
 
   func run() throws {
@@ -106,18 +112,22 @@ extension SegmentTable: ExpressibleByArgument {}
 struct CheckpointsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "checkpoints",
-    abstract: "List the signed checkpoints beside a log as JSON, with whose signatures count.",
-    discussion: """
-      It does not compare them with the log: 'verify' does, and syncpay-spark with the summaries \
-      of 'segment'. The exit status is 2 if a file cannot be read.
-
-      Example: syncpay-audit checkpoints backup --policy trusted.txt
-      """)
+    abstract: "List the signed checkpoints beside a log as JSON, with their trusted signers.",
+    discussion: Help.text(
+      example: "syncpay-audit checkpoints backup --policy trusted.txt",
+      """
+      To compare them with the log, use 'verify' or syncpay-spark. The exit status is 2 if a file \
+      cannot be read.
+      """,
+      page: "Analytics"))
 
   @Argument(help: ArgumentHelp("A data directory, a backup or an archive.", valueName: "dir"))
   var directory: String
 
-  @Option(help: ArgumentHelp("Whose signatures count; default: the log's own.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp(
+      "The trust policy for checking signatures; default: the one beside the log.",
+      valueName: "file"))
   var policy: String?
 
   @Option(help: ArgumentHelp("A further checkpoint; repeatable.", valueName: "file"))

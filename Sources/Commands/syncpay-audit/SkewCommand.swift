@@ -10,44 +10,22 @@ struct SkewCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "skew",
     abstract: "Show how far the nodes' clocks differed, and the effect on the order of payments.",
-    discussion: """
-      The first lines are a summary: how many payments are proven within a given tolerance, \
-      which clocks were wrong, when and by how much, whether the error bound of any stamp is \
-      contradicted, and how many payments are affected. A terminal shows the tables only with \
-      --details. --from and --to limit everything to a period of corrected time. With --fail-on \
-      violation the exit status is 8 if a stamp's bound is contradicted (by messages that arrived \
-      before they were sent, by commits before a majority had a batch, by time servers' answers \
-      in a journal, or by the time of a witness's cosignature), \
-      or if a tolerance was given and a payment is not certainly within it. A wrong \
-      system clock alone is not a violation, because the stamps correct it. Holds, captures, \
-      groups and all other operations of clients count like payments.
+    discussion: Help.text(
+      example: "syncpay-audit skew data/node1 data/node2 data/node3",
+      """
+      The report begins with a summary of which clocks were wrong, when and by how much, and how \
+      many operations that affected. On a terminal, the tables follow only with --details. The \
+      profiles are rts25-hft (100 us), rts25 (1 ms) and cat (50 ms).
 
-      The report shows for each node, overall and over time, the offset (raw clock − corrected \
-      time), drift, bound and status. It counts exactly how many pairs of payments are out of \
-      order by raw, corrected and hybrid time, and how many pairs the error bounds put in an \
-      order. It shows when each clock was synchronized, set or paused. It also computes narrower \
-      error bounds from the stamps and the time servers' answers in the journals, from before and \
-      after each moment; --slew-ppm-max, --frequency-error-ppm-max and --drift-allowance-ppm are \
-      the nodes' settings of these names. The stamps themselves do not change. Finally it shows \
-      what the order of messages in the journals alone proves about the clocks.
+      With --fail-on violation, the exit status is 8 if an error bound is contradicted or an \
+      operation is not certainly within the tolerance. A wrong system clock alone is not a \
+      violation.
 
-      --tolerance or --profile (rts25-hft: 100 us, rts25: 1 ms, cat: 50 ms): which payments were \
-      certainly stamped within this distance of true time, and which were not and why.
-      --what-if node2=+250ms,drift=40ppm,jitter=2ms: how such a clock, without correction, would \
-      have changed the recorded order, at several strengths from zero to twice this error.
-      --effects raw|corrected|hlc: which operations would have had another outcome, amount or \
-      date if they had been applied in the order of that time, and how much money that concerns. \
-      With --what-if, the supposed error is added to that time, at each strength.
-      --html FILE: the report with plots, as one self-contained page.
-
-      Examples:
-        syncpay-audit skew data/node1 data/node2 data/node3
-        syncpay-audit skew data/node* --from 2026-01-02 --to 2026-01-03 --effects raw
-        syncpay-audit skew data/node1 --buckets 60 --affected 100 --format json
+      More examples:
         syncpay-audit skew data/node1 --profile rts25 --html skew.html
-        syncpay-audit skew data/node* --profile rts25 --fail-on violation
         syncpay-audit skew data/node1 --what-if node2=+250ms,drift=40ppm,jitter=2ms --effects raw
-      """)
+      """,
+      page: "Outputs"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -59,17 +37,18 @@ struct SkewCommand: ParsableCommand {
   @Flag(help: "Show the tables on a terminal too.")
   var details: Bool = false
 
-  @Option(help: "Number of time periods in the table over time.")
+  @Option(help: "Number of intervals in the table of offsets over time.")
   var buckets = 12
 
   @Option(help: "Number of affected payments listed.")
   var affected = 10
 
-  @Flag(help: "Leave out events that are not certainly committed.")
+  @Flag(help: "Omit events that are not certainly committed.")
   var committedOnly = false
 
   @Option(
-    help: "How far a stamp may be from true time: 100us, 1ms, 50ms.", transform: toleranceArgument)
+    help: "How far a timestamp may be from true time: 100us, 1ms, 50ms.",
+    transform: toleranceArgument)
   var tolerance: ClockTolerance?
 
   @Option(
@@ -78,7 +57,7 @@ struct SkewCommand: ParsableCommand {
   var profile: ClockTolerance?
 
   @Option(
-    help: "A clock error: nodeN=OFFSET[,drift=Xppm][,jitter=D]; repeatable.",
+    help: "Simulate a clock error: nodeN=OFFSET[,drift=Xppm][,jitter=D]; repeatable.",
     transform: skewArgument)
   var whatIf: [InjectedSkew] = []
 
@@ -97,13 +76,16 @@ struct SkewCommand: ParsableCommand {
   @Option(help: "The nodes' setting time.drift_allowance_ppm.")
   var driftAllowancePpm: Int64 = 15
 
-  @Option(help: "Megabytes for the journals, and for --effects. The rest is left out.")
+  @Option(
+    help:
+      "The memory limit for journals and --effects, in megabytes. Data beyond it is not analysed.")
   var memory = SkewOptions().heldByteCountMax / 1_000_000
 
   @Option(help: "Write the report as an HTML page to this file.")
   var html: String?
 
-  @Option(help: "Exit with status 8 in this case: violation.")
+  @Option(
+    help: "With 'violation', exit with status 8 if an error bound or the tolerance is violated.")
   var failOn: FailureCondition?
 
   @Option(
@@ -135,7 +117,7 @@ struct SkewCommand: ParsableCommand {
     }
     guard affected >= 0 else { throw ValidationError("--affected must not be negative.") }
     guard tolerance == nil || profile == nil else {
-      throw ValidationError("Give either --tolerance or --profile.")
+      throw ValidationError("Pass either --tolerance or --profile.")
     }
     guard
       [slewPpmMax, frequencyErrorPpmMax, driftAllowancePpm].allSatisfy({

@@ -12,12 +12,14 @@ struct StatementCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "statement",
     abstract: "Write the statement of an account for a period, from the segments alone.",
-    discussion: StatementOptions.discussion + """
-       The log is replayed as far as it is certainly committed. The exit status is 1 if the \
-      account does not exist, or does not fit the format.
-
-      Example: syncpay-audit statement data/node1 --account alice --from 2026-11-01 --to 2026-12-01
-      """)
+    discussion: Help.text(
+      example:
+        "syncpay-audit statement data/node1 --account alice --from 2026-11-01 --to 2026-12-01",
+      """
+      \(StatementOptions.discussion) Only the committed part of the log is used. The exit status \
+      is 1 if the account does not exist, or cannot be written in the format.
+      """,
+      page: "MonthEnd"))
 
   @OptionGroup var log: LogArguments
   @OptionGroup var options: StatementOptions
@@ -69,7 +71,8 @@ struct StatementCommand: ParsableCommand {
     }
     Terminal.endProgress()
     if log.tailCount > 0 {
-      Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
+      Terminal.complain(
+        "note: \(log.tailCount) batches are omitted, because they may not be committed.")
     }
     if statement?.logEnd != nil {
       Terminal.complain(
@@ -80,7 +83,7 @@ struct StatementCommand: ParsableCommand {
       guard let statement else {
         let others = end.currencies.map(\.code)
         let hint =
-          others.isEmpty ? "" : "; it has some in " + others.sorted().joined(separator: ", ")
+          others.isEmpty ? "" : "; it has entries in " + others.sorted().joined(separator: ", ")
         throw CommandFailure(
           .refused, "\(options.name) has no entry in \(options.currency)\(hint).")
       }

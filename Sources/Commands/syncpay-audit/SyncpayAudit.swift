@@ -12,29 +12,18 @@ struct SyncpayAudit: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "syncpay-audit",
     abstract: "Rebuild timelines and ledgers from syncpay's log segments, and verify them.",
-    discussion: """
-      DIR is a node's data directory (the one that contains log/), a copy of one, a directory \
-      that contains segments itself, or a backup, also s3://BUCKET/PREFIX ('syncpay help backup'). \
-      Nodes may be running: only complete batches are read, and \
-      nothing is changed. Give the directories of several nodes to compare them, and to read \
-      damaged batches from another node's copy. Give those of all voters, so that no acknowledged \
-      payment is pending. Directories of different clusters are refused (exit status 7).
+    discussion: Help.text(
+      example: "syncpay-audit verify data/node1 data/node2 data/node3",
+      """
+      DIR is a node's data directory, a copy of one, a directory of segments, or a backup, which \
+      may be s3://BUCKET/PREFIX. Nodes may be running, and nothing is changed. Specify the \
+      directories of all voters to compare them, and to read corrupted batches from another copy.
 
-      Exit status: 0 everything requested was checked and is correct (also if the log has no such \
-      account, id or event: the report says so), 1 damaged or contradicted, 2 a file could not be \
-      read, 3 a log is cut, 4 too few signatures, 5 the trust policy is out of \
-      date, 6 signatures were not checked, 7 files of another log, 8 a stamp's bound is \
-      contradicted (skew --fail-on violation), 9 a newer version wrote a file or a record (every \
-      command), 64 invalid command line. The help of each command \
-      lists the statuses that it uses. Outputs.md documents them and the output formats.
-
-      Examples:
-        syncpay-audit timeline data/node1 data/node2 data/node3
-        syncpay-audit ledger data/node1 --account alice
-        syncpay-audit skew data/node* --format json
-        syncpay-audit verify data/node*
-        syncpay-audit verify-receipt receipt.txt --policy trusted.txt
+      Exit status: 0 correct, 1 corrupted or conflicting, 2 unreadable, 3 truncated, 4 too few \
+      signatures, 5 outdated trust policy, 6 signatures not checked, 7 another log, 8 an error \
+      bound is contradicted, 9 written by a newer version, 64 invalid command line.
       """,
+      page: "Outputs"),
     version: "\(Provenance.versionLine) \(CommandLineTool.buildDetails)",
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
@@ -80,7 +69,7 @@ struct LogArguments: ParsableArguments {
 
 /// How a report is written.
 struct TextOptions: ParsableArguments {
-  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
   var rawText = false
 
   /// A writer for standard output.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import Audit
 import Bytes
 import ClockAudit
@@ -11,21 +12,16 @@ struct TimelineCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "timeline",
     abstract: "List the payments of all nodes in order of time.",
-    discussion: """
-      Events are ordered by corrected time unless --order says otherwise; the bound is the largest \
-      possible error of that time. Holds, voids and other operations that succeed without moving \
-      money are listed only with --all. An event that is out of order by more than --window may be \
-      shown where it was read and marked late. It is never left out. Times are RFC 3339 \
-      (2026-01-02T03:04:05.5Z, 2026-01-02) or seconds since 1970. A time without zone is UTC, and \
-      a date means its beginning in UTC. A table ends with the version, inputs and digests. With \
-      --format json, --provenance adds them as a last line, an object on standard error.
-
-      Examples:
-        syncpay-audit timeline data/node1 --from 2026-01-02T03:00:00Z --to 2026-01-02T04:00:00Z
-        syncpay-audit timeline data/node* --account alice --format json
-        syncpay-audit timeline data/node* --order raw --limit 20
-        syncpay-audit timeline data/node* --journals
-      """)
+    discussion: Help.text(
+      example:
+        "syncpay-audit timeline data/node1 --from 2026-01-02T03:00:00Z --to 2026-01-02T04:00:00Z",
+      """
+      Events are sorted by corrected time, and the bound is the largest possible error of that \
+      time. An event that is out of order by more than --window is marked as late, and is never \
+      omitted. Times are RFC 3339, dates or seconds since 1970, and are in UTC unless they have an \
+      offset.
+      """,
+      page: "Outputs"))
 
   @OptionGroup var logs: LogArguments
 
@@ -64,18 +60,18 @@ struct TimelineCommand: ParsableCommand {
   @Flag(
     help: """
       Include the nodes' journals: refused payments, elections, health, clock states; with --all \
-      also clock sources' answers and log progress.
+      also clock sources' responses and log progress.
       """)
   var journals = false
 
   @Flag(
     help: """
-      Number groups of events. Time orders the groups, but not the events within a group. Implies \
-      --order earliest.
+      Number the sets of events whose error bounds overlap. Only the order between sets is \
+      certain. Implies --order earliest.
       """)
   var certain = false
 
-  @Flag(help: "Leave out events that are not certainly committed.")
+  @Flag(help: "Omit events that are not certainly committed.")
   var committedOnly = false
 
   @Flag(

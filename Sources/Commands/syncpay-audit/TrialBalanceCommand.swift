@@ -10,12 +10,12 @@ struct TrialBalanceCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "trial-balance",
     abstract: "Write the trial balance of a period, from the segments alone.",
-    discussion: TrialBalanceOptions.discussion + """
-
-      The log is replayed as far as it is certainly committed.
-
-      Example: syncpay-audit trial-balance data/node1 --from 2026-11-01 --through 2026-11-30
-      """)
+    discussion: Help.text(
+      example: "syncpay-audit trial-balance data/node1 --from 2026-11-01 --through 2026-11-30",
+      """
+      \(TrialBalanceOptions.discussion) Only the committed part of the log is used.
+      """,
+      page: "MonthEnd"))
 
   @OptionGroup var log: LogArguments
   @OptionGroup var options: TrialBalanceOptions
@@ -34,10 +34,12 @@ struct TrialBalanceCommand: ParsableCommand {
     }
     Terminal.endProgress()
     if log.tailCount > 0 {
-      Terminal.complain("note: \(log.tailCount) batches are left out, as not certainly committed.")
+      Terminal.complain(
+        "note: \(log.tailCount) batches are omitted, because they may not be committed.")
     }
     guard var balance else {
-      throw ValidationError("\(options.currency ?? "") is no currency of ISO 4217 or of this log.")
+      throw ValidationError(
+        "\(options.currency ?? "") is neither an ISO 4217 currency nor defined in this log.")
     }
     balance.isSandbox = log.isSandbox
     options.show(balance, as: format)

@@ -15,45 +15,24 @@ struct VerifyCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify",
     abstract: "Re-read every byte, check every hash, and compare the nodes with each other.",
-    discussion: """
-      Checks headers, hashes, the hash chain, every record's encoding, sequence numbers, and the \
-      footers against a rebuilt ledger; journals too. Reports file, offset and index of the first \
-      fault of each node, and the first index at which nodes differ. A running or killed node can \
-      leave an unfinished write at the end of its log. Without signatures this looks the same as a \
-      change of the last batch, so the verdict names these bytes. They are a fault only if a \
-      signed checkpoint or the node's own files name that batch.
+    discussion: Help.text(
+      example: "syncpay-audit verify data/node1 data/node2 data/node3 --policy trusted.txt",
+      """
+      It checks every hash, rebuilds the ledger, and compares the logs with their signed \
+      checkpoints. It reports the first fault of each node, and the last line says what was \
+      checked.
 
-      The signed checkpoints next to the logs (evidence/) and those given with --checkpoint must \
-      match these logs, and be signed as the trust policy requires. The report names each log that \
-      was changed or cut after it was signed, and each node whose key has signed two histories.
-
-      A stamp that is later than an outside witness's cosignature of it gets a warning, which does \
-      not change the exit status.
-
-      Members may have changed since the policy was saved. The signed changes next to the logs, in \
-      the logs themselves and in --succession lead from the policy to the members who signed \
-      later.
-
-      After 'syncpay upgrade' the originals in format-1 are verified and converted again, and the \
-      result must be the log. Checkpoints and policies from before the upgrade stay valid.
-
-      Exit status: 0 intact, or without your own trust policy everything is consistent (with \
-      --require-signatures 6); 1 damaged or contradicted; 2 a file could not be read; 3 cut: the \
-      log ends before what is signed or known; 4 too few signatures; 5 the policy is out of date, \
-      and no signed changes lead to the members who signed; 7 another log, or several clusters; \
-      9 a newer version wrote a file or a record. The last line states what was checked.
-
-      Examples:
-        syncpay-audit verify data/node1 data/node2 data/node3
-        syncpay-audit verify backup/node1 --format json
-        syncpay-audit verify data/node1 --policy trusted.txt --since yesterday.checkpoint
-      """)
+      Exit status: 0 intact, or consistent without your own trust policy (6 with \
+      --require-signatures); 1 corrupted or conflicting; 2 unreadable; 3 truncated; 4 too few \
+      signatures; 5 outdated trust policy; 7 another log; 9 written by a newer version.
+      """,
+      page: "Outputs"))
 
   @OptionGroup var shared: SharedOptions
 
   @Option(
     help: ArgumentHelp(
-      "Trust policy: whose signatures count (C2SP tlog-policy; GET /v1/trust-policy).",
+      "The trust policy with the keys to accept (C2SP tlog-policy; GET /v1/trust-policy).",
       valueName: "file"))
   var policy: String?
 
@@ -78,35 +57,36 @@ struct VerifyCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Also write what each segment needs to be replayed alone, for 'segment' and Spark.",
+      "Also write the claims with which 'segment' and Spark can replay each segment on its own.",
       valueName: "directory"))
   var writeClaims: String?
 
   @Option(
     help: ArgumentHelp(
-      "Threads that replay the segments of a backup or an archive from its claims, 1 to 256;"
-        + " default: from 4 cores on one for each, within about 1.5 GB of memory.",
+      "Number of threads that verify a backup or an archive, 1 to 256; default: one per "
+        + "core if there are at least 4, within about 1.5 GB of memory.",
       valueName: "count"))
   var jobs: Int?
 
   @Option(
     help: ArgumentHelp(
-      "Of a bucket, also check so many of the newest manifests, with the objects that only they"
-        + " need.", valueName: "count"))
+      "For a bucket, also check this many of the newest manifests and the objects that they list.",
+      valueName: "count"))
   var manifests: UInt32 = 1000
 
   @Flag(
     help: ArgumentHelp(
-      "Also compare the newest snapshot and the files of ids with the replay: those of a node,"
-        + " which may be running, or the saved state of a backup's directory."))
+      "Also compare the newest snapshot and id files with a full replay. It works on a "
+        + "node's directory, even while the node runs, and on a backup directory."))
   var withState: Bool = false
 
   @OptionGroup var witness: WitnessOptions
 
   func validate() throws {
-    guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs takes 1 to 256.") }
+    guard (1...256).contains(jobs ?? 1) else { throw ValidationError("--jobs must be 1 to 256.") }
     guard !withState || shared.directories.map(BucketURL.isMeant) == [false] && since == nil else {
-      throw ValidationError("--with-state needs one directory that is no bucket, and no --since.")
+      throw ValidationError(
+        "--with-state needs exactly one local directory, and cannot be combined with --since.")
     }
     guard writeClaims == nil || shared.directories.count == 1 && since == nil else {
       throw ValidationError("--write-claims needs one directory, and no --since.")
@@ -122,8 +102,8 @@ struct VerifyCommand: ParsableCommand {
       let count = try history.checkManifests(count: Int(manifests))
       if count == manifests, count < history.newest?.number ?? 0 {
         Terminal.complain(
-          "note: the whole log is read, but of the manifests only the newest \(count)"
-            + " (--manifests)."
+          "note: the whole log is read, but only the newest \(count) manifests are checked "
+            + "(--manifests)."
         )
       }
       return nil

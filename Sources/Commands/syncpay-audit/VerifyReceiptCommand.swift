@@ -9,7 +9,9 @@ struct VerifyReceiptCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify-receipt",
     abstract: "Check a payment's receipt, without a node or a log.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-audit verify-receipt receipt.txt --policy trusted.txt",
+      """
       A receipt (GET /v1/payments/ID/receipt; C2SP tlog-proof) contains the event, the proof that \
       it is in the log, and a checkpoint of the log with the nodes' signatures. The trust policy \
       (C2SP tlog-policy) states whose signatures count and how many are needed. Use your own copy, \
@@ -23,14 +25,14 @@ struct VerifyReceiptCommand: ParsableCommand {
       that lead to the current members.
 
       Exit status: 0 proved, 1 not proved, 2 a file could not be read, 4 fewer signatures than the \
-      policy requires, 5 the policy is out of date and no signed changes lead to the members who \
-      signed, 7 the receipt belongs to another log than the policy, 9 a newer version wrote it, \
-      10 proved, but the request was not applied.
+      policy requires, 5 the policy is out of date and no signed membership changes connect it to \
+      the members who signed, 7 the receipt belongs to another log than the policy, 9 a newer \
+      version wrote it, 10 proved, but the request was not applied.
 
-      Examples:
+      To get its input files:
         curl -s http://127.0.0.1:5001/v1/payments/invoice-1/receipt > receipt.txt
-        syncpay-audit verify-receipt receipt.txt --policy trusted.txt
-      """)
+      """,
+      page: "Audit"))
 
   @Argument(help: "The receipt.")
   var file: String
@@ -48,7 +50,7 @@ struct VerifyReceiptCommand: ParsableCommand {
 
 /// Options of the commands that check a proof.
 struct ProofOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("Trust policy: whose signatures count.", valueName: "file"))
+  @Option(help: ArgumentHelp("The trust policy with the keys to accept.", valueName: "file"))
   var policy: String
 
   @Option(

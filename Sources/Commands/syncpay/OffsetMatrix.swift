@@ -56,13 +56,16 @@ struct OffsetMatrix {
         + " \(Self.time($0.offset, signed: true))."
     }
       + measures.contradictions.map {
-        "\(names[$0.first]) and \(names[$0.second]) measure each other differently, by "
+        "\(names[$0.first]) and \(names[$0.second]) disagree about the offset between "
+          + "their clocks, by "
           + Self.time($0.sum, signed: true) + "."
       }
       + measures.openLoops.map { loop in
-        "The loop \(loop.positions.map { names[$0] }.joined(separator: ", ")) does not close, by "
-          + "\(Self.time(loop.sum, signed: true)). No clock can cause this: at least one path "
-          + "takes \(Self.time(loop.asymmetryMin)) longer in one direction than in the other."
+        "The offsets around the loop "
+          + "\(loop.positions.map { names[$0] }.joined(separator: ", ")) add up to "
+          + "\(Self.time(loop.sum, signed: true)) instead of zero. No clock can cause this: at "
+          + "least one network path takes \(Self.time(loop.asymmetryMin)) longer in one "
+          + "direction than in the other."
       }
   }
 }

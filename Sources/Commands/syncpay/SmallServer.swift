@@ -53,7 +53,8 @@ struct SmallServer {
       }
     guard let channel = try? await bootstrap.bind(host: address.host, port: address.port).get()
     else {
-      throw CommandFailure(.refused, "\(address.authority) is in use, or no address of this host.")
+      throw CommandFailure(
+        .refused, "\(address.authority) is in use, or is not an address of this host.")
     }
     return channel
   }

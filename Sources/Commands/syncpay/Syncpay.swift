@@ -11,7 +11,9 @@ struct Syncpay: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "syncpay",
     abstract: "Make payments, and inspect and operate a syncpay cluster.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay pay --from alice --to bob --amount 150.75",
+      """
       Talks to the nodes over HTTP and never reads their files. `syncpay-audit` reads them, \
       'restore' creates new ones, and 'upgrade' converts old ones.
 
@@ -20,8 +22,10 @@ struct Syncpay: AsyncParsableCommand {
       separated by commas), and then http://127.0.0.1:5001, :5002 and :5003.
 
       Exit codes: 0 done, 1 a node refused the request or a check failed, 2 no node could be \
-      reached or none answered in time, 9 a newer version wrote the files, 64 invalid command line.
+      reached or none responded in time, 9 a newer version wrote the files, 64 invalid command \
+      line.
       """,
+      page: "Commands"),
     version: CommandLineTool.version(of: "syncpay"),
     groupedSubcommands: [
       CommandGroup(
@@ -65,7 +69,7 @@ extension Syncpay {
 extension CommandFailure {
   /// The failure if none of the given nodes answers.
   static func silent(_ view: ClusterView) -> CommandFailure {
-    CommandFailure(.unreachable, "no node answered: \(view.silence).")
+    CommandFailure(.unreachable, "no node responded: \(view.silence).")
   }
 }
 

@@ -95,17 +95,19 @@ extension ClockVerdict {
   package var reason: String {
     switch self {
     case .selected: "decides the corrected time"
-    case .falseticker(let away): "misses the majority's interval by \(away) ns"
-    case .outlier(let away): "misses the cluster median's interval by \(away) ns"
+    case .falseticker(let away): "misses the majority's interval by \(Self.duration(away))"
+    case .outlier(let away): "misses the cluster median's interval by \(Self.duration(away))"
     case .notCombined(let away):
-      "correct, but \(away) ns from the other sources' mean, which is more than their noise"
+      "correct, but \(Self.duration(away)) from the other sources' mean, "
+        + "which is more than their noise"
     case .noMajority(let largest, let all): "only \(largest) of \(all) time sources agree"
     case .superseded: "not needed: time servers determine the time"
+    case .noQuorum(_, 1): "this is the only node, so there is no other clock to compare with"
     case .noQuorum(let heard, let all): "only \(heard) of \(all) members respond"
     case .disputed(let apart):
-      "the responding members' clocks are \(apart) ns apart and none is in the middle:"
+      "the responding members' clocks are \(Self.duration(apart)) apart and none is in the middle:"
         + " correct the wrong clock, or start another member"
-    case .stale(let age): "no response for \(age) ns"
+    case .stale(let age): "no response for \(Self.duration(age))"
     case .unheard: "no response since the start or the last disruption"
     case .refused(let code): "asked not to be polled: \(code)"
     case .settling: "waiting for the first responses of the other sources"
@@ -117,7 +119,7 @@ extension ClockFailure {
   /// Description of the failure for status tables.
   package var sentence: String {
     switch self {
-    case .timeout: "no answer in time"
+    case .timeout: "no response in time"
     case .unreachable: "the request could not be sent"
     case .refused(let refusal): "response rejected: \(refusal.sentence)"
     case .sample(let refusal): "sample rejected: \(refusal.sentence)"
@@ -155,5 +157,16 @@ extension ClockSampleRefusal {
     case .outOfOrder: "a newer sample was already recorded"
     case .beforeDisruption: "the request was sent before the clock was disrupted"
     }
+  }
+}
+
+extension ClockVerdict {
+  /// Formats a duration in the largest unit in which it still has two digits.
+  private static func duration(_ nanoseconds: Int64) -> String {
+    let units: [(size: Int64, name: String)] = [
+      (1_000_000_000, "s"), (1_000_000, "ms"), (1000, "µs"),
+    ]
+    let unit = units.first { (nanoseconds / $0.size).magnitude >= 10 } ?? (size: 1, name: "ns")
+    return "\(nanoseconds / unit.size) \(unit.name)"
   }
 }

@@ -132,9 +132,9 @@ extension Replica {
 
   /// What the operator reads when a file of old ids cannot be used.
   static var idFileAdvice: String {
-    "a file of old transaction ids or of results is damaged or cannot be read: check the disk, and"
-      + " start the node again; it makes the files in ids/ and results/ anew from the log, and no"
-      + " payment is lost"
+    "a file of old transaction ids or of results is corrupted or cannot be read: check the "
+      + "disk, and start the node again; it rebuilds the files in ids/ and results/ from the "
+      + "log, and no payment is lost"
   }
 
   private mutating func finish(_ applied: AppliedBatch, into effects: inout [ReplicaEffect]) {

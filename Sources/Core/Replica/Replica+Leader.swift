@@ -69,7 +69,7 @@ extension Replica {
       }
       // A correct ingress node waits until the level is committed.
       guard mayLog(events.records, stated: summary.featureLevel) else {
-        let detail = "they need a higher feature level than the log has"
+        let detail = "the events need a higher feature level than the log has"
         return try refuse(events, reason: .malformed, to: peer, detail: detail, into: &effects)
       }
       guard summary.times.hybridMin > closed else {

@@ -98,7 +98,8 @@ package struct StateList: Hashable, Sendable {
   }
 
   package init(parsing bytes: [UInt8]) throws(StateError) {
-    let damage: StateError = StateError("its list of files is damaged, or of another version")
+    let damage: StateError = StateError(
+      "its list of files is corrupted, or was written by another version")
     guard bytes.count <= Self.byteCountMax, bytes.starts(with: Self.heading.utf8) else {
       throw damage
     }
@@ -153,12 +154,12 @@ package struct StateList: Hashable, Sendable {
 
   /// Throws unless a log that ends at `end` covers the snapshot, and its node is trusted there.
   package func verify(for end: LogCheckpoint, under trust: MemberTrust) throws(StateError) {
-    guard cluster == end.cluster else { throw StateError("it is of another cluster") }
+    guard cluster == end.cluster else { throw StateError("it belongs to another cluster") }
     let (name, message) = (LogCheckpoint.witnessName(of: node.rawValue, in: cluster), message)
     let keys: [NoteKey] = trust.witnesses(over: end).map(\.key).filter { $0.name == name }
     guard
       keys.contains(where: { key in signatures.contains { key.hasSigned(message: message, $0) } })
-    else { throw StateError("it is not signed by a voter that the trust policy leads to") }
+    else { throw StateError("it is not signed by a voter that the trust policy accepts") }
     guard index <= end.index else {
       throw StateError("its snapshot is later than the end of the log")
     }

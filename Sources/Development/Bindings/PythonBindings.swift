@@ -2,7 +2,7 @@ import LedgerRecords
 
 /// The Python client's tables, and a base class for each response that offers its fields.
 enum PythonBindings {
-  /// `own` is the fields that the response's dataclass declares itself.
+  /// The classes to generate. `own` lists the fields that the response's dataclass declares itself.
   private static var classes: [(name: String, fields: [ResponseField], own: String)] {
     let sums: String = ResponseField.sums.joined(separator: " ")
     return [

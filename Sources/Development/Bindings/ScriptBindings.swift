@@ -2,8 +2,9 @@ import LedgerRecords
 
 /// The tables and the types of responses, for the TypeScript client and for the console.
 enum ScriptBindings {
-  /// `required` is the fields that a release has declared as required. All others are optional, so
-  /// that a program which makes such an object, as its tests may, still compiles.
+  /// A TypeScript interface to generate. Only the fields in `required` are required, as they were
+  /// in a release. All others are optional, so that existing code that builds such objects still
+  /// compiles.
   private struct Interface {
     let name: String
     let text: String

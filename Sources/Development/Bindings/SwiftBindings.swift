@@ -1,6 +1,6 @@
 /// Gives the Swift client's responses a property for each field that they do not store.
 enum SwiftBindings {
-  /// `own` is the fields that the type declares itself.
+  /// The types to extend. `own` lists the fields that the type declares itself.
   private static var types: [(name: String, fields: [ResponseField], own: String)] {
     let sums: String = ResponseField.sums.joined(separator: " ")
     return [

@@ -4,7 +4,7 @@ import Bytes
 
 /// Fuzzing of the files of time zones.
 enum ZoneFuzzing {
-  /// Files with one change, and with each form of a rule.
+  /// TZif files for the corpus, each with one transition and a different form of POSIX TZ string.
   static let seeds: [[UInt8]] = [
     "CET-1CEST,M3.5.0,M10.5.0/3", "<-02>2<-01>,M3.5.0/-1,M10.5.0/0:30", "JST-9",
   ].map { rule in

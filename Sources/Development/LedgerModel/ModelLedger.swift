@@ -114,7 +114,7 @@ package struct ModelLedger {
   var (today, era): (Int, UInt32) = (0, 0)
   /// The member that is being applied.
   var member: Int?
-  /// The changes of the current operation, for taking them back.
+  /// The changes that the current operation has made, so that they can be undone.
   var undo: [Undo] = []
   /// The entries of the current operation.
   var lines: [Line] = []

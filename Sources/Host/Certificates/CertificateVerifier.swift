@@ -36,10 +36,10 @@ package enum CertificateRefusal: Error, Hashable, Sendable, CustomStringConverti
     case .missing: "no certificate was presented"
     case .malformed: "the certificate cannot be decoded"
     case .chainTooLong: "too many certificates were presented"
-    case .unknownAuthority: "no trusted authority has issued the certificate"
+    case .unknownAuthority: "no trusted CA has issued the certificate"
     case .unverifiedPSS:
-      "no trusted authority has issued the certificate, or its RSA-PSS signature has another hash"
-        + " than SHA-2 or a salt of another length than the hash"
+      "no trusted CA has issued the certificate, or its RSA-PSS signature has another hash "
+        + "than SHA-2 or a salt of another length than the hash"
     case .criticalExtension(let name): "the certificate has the unknown critical extension \(name)"
     case .expired(let time): "the certificate expired at \(Self.text(time))"
     case .notYetValid(let time): "the certificate is not valid before \(Self.text(time))"

@@ -45,10 +45,10 @@ package enum PEMError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The end of a sentence that begins with the file's path.
   package var description: String {
     switch self {
-    case .missing(let kind): "holds no \(kind) in PEM form"
+    case .missing(let kind): "holds no \(kind) in PEM format"
     case .unsupported(let kind):
-      "holds a \(kind) that is damaged or of another type than RSA (rsaEncryption), ECDSA (P-256,"
-        + " P-384, P-521) or Ed25519"
+      "holds a \(kind) that is corrupted or of another type than RSA (rsaEncryption), "
+        + "ECDSA (P-256, P-384, P-521) or Ed25519"
     case .encrypted: "holds an encrypted private key: remove the passphrase with openssl pkey"
     }
   }

@@ -161,7 +161,7 @@ package final class FetchedFiles: Sendable {
   /// In `copies`, the most recently used file comes last.
   private let state = Mutex((copies: [(file: FetchedFile, byteCount: Int)](), longest: 0))
 
-  /// `giveUp` is called if mapped bytes cannot be fetched again.
+  /// Creates an empty cache. `giveUp` is called if mapped bytes cannot be fetched again.
   package init(in files: PosixFileSystem, giveUp: @escaping @Sendable (FileError) -> Never) {
     (self.files, self.giveUp) = (files, giveUp)
   }

@@ -4,7 +4,7 @@ extension HostMemory {
   /// The bytes that this process may use: those of the host, or the limit of its control group.
   package static let limit: Int? = limit(root: "")
 
-  /// `root` says where `/proc` and `/sys` are.
+  /// Reads the memory limit from `/proc` and `/sys` under `root`.
   static func limit(root: String) -> Int? {
     let kernel: KernelFiles = KernelFiles(root: root)
     let host: [Int] = kernel.lines("/proc/meminfo").filter { $0.hasPrefix("MemTotal:") }

@@ -158,7 +158,7 @@ extension NodeAssembly {
   func state() async -> String? {
     guard let snapshot = try? await core.freshSnapshot() else { return nil }
     return "\(snapshot.role), "
-      + (snapshot.obstacle == nil ? "takes payments" : "takes no payments")
+      + (snapshot.obstacle == nil ? "accepts payments" : "accepts no payments")
   }
 
   /// Serves clients until graceful shutdown. Calls `onListening` when they can connect.

@@ -83,20 +83,20 @@ package enum StartProblem: Error, CustomStringConvertible {
         + " it, remove the link \(link) and the other broken links beside it: the node then fetches"
         + " these segments"
     case .everyCopyDamaged(let index):
-      "batch \(index.rawValue) of the log is damaged on this node, and no other node has an intact"
-        + " copy: all nodes were asked. The cluster cannot continue without this batch. Nothing was"
-        + " discarded. Restore a copy of the segment from a backup or an archive into one node's"
-        + " data directory"
+      "batch \(index.rawValue) of the log is corrupted on this node, and no other node has "
+        + "an intact copy: all nodes were checked. The cluster cannot continue without this "
+        + "batch. Nothing was discarded. Restore a copy of the segment from a backup or an "
+        + "archive into one node's data directory"
     case .onlyCopyDamaged(let index):
-      "batch \(index.rawValue) of the log is damaged. It was committed, and this node is alone: no"
-        + " other node has a copy. Nothing was discarded. Restore the segment from a backup or an"
-        + " archive into the data directory. If there is none, start the node once with"
-        + " --vouch-for-log: it continues without this batch and all later batches, and keeps the"
-        + " original files"
+      "batch \(index.rawValue) of the log is corrupted. It was committed, and this node is "
+        + "alone: no other node has a copy. Nothing was discarded. Restore the segment from a "
+        + "backup or an archive into the data directory. If there is none, start the node once "
+        + "with --vouch-for-log: it continues without this batch and all later batches, and "
+        + "keeps the original files"
     case .nothingToVouchFor:
-      "--vouch-for-log is for one start of a node that does not vote because its disk lost"
-        + " acknowledged entries. This node votes, or its log is damaged and must be repaired"
-        + " first: start it without the flag"
+      "--vouch-for-log is for one start of a node that does not vote because its disk lost "
+        + "acknowledged log entries. This node votes, or its log is corrupted and must be "
+        + "repaired first: start it without the flag"
     case .nothingToForce:
       "--force-new-cluster is for one start of a voter whose cluster has lost its majority"
         + " permanently. This node is already the only voter, or is not a voter: start it without"
@@ -107,8 +107,8 @@ package enum StartProblem: Error, CustomStringConvertible {
         + " this node without the flag"
     case .file(let error): "\(error)"
     case .evidence(let path):
-      "\(path) has contents that no node writes. Restore it from a copy. A lost private key cannot"
-        + " be made again: without a copy, add the node under a new number"
+      "\(path) has invalid contents. Restore it from a copy. A lost private key cannot be "
+        + "made again: without a copy, add the node under a new number"
     case .certificate(let problem): "TLS cannot be used: \(problem)"
     case .tokenKeys(let problem): "http.jwt_keys cannot be used: \(problem)"
     case .sandboxNotReady(let reasons):

@@ -3,7 +3,7 @@ package import Books
 package import Bytes
 import HostLibraries
 
-/// The store is corrupted, or of another version, history or setting. It must be made again.
+/// The store is corrupted, or of another version, history or setting. It must be rebuilt.
 package struct StoreDamage: Error, Sendable {
   package init() {}
 

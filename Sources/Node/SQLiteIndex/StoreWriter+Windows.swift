@@ -45,8 +45,8 @@ extension StoreWriter {
     }
   }
 
-  /// `inherited`: for each leg, the hashes of the texts that it takes from another operation.
-  /// Precondition: the window's sums were added last.
+  /// Makes a window's operations searchable. For each leg, `inherited` has the hashes of the texts
+  /// that it takes from another operation. Precondition: the window's sums were added last.
   package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
     var rows: TermRows = TermRows()
     let hashes: [UInt64] = window.hashes

@@ -97,7 +97,7 @@ extension EndToEnd {
           // A command that tried again would outlast the harness.
           let refused = try syncpay(command + ["--timeout", "600"])
           #expect(refused.status == 1, "\(refused)")
-          #expect(!refused.errors.contains("no node answer"), "\(refused)")
+          #expect(!refused.errors.contains("no node respond"), "\(refused)")
         }
       }
     }

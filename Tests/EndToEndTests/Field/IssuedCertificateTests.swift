@@ -87,7 +87,7 @@ extension EndToEnd {
         for (name, said) in [
           ("chained", "balances"), ("pss", "balances"), ("critical", "balances"),
           ("unknown", "unknown critical extension 1.2.3.4"), ("serving", "for this purpose"),
-          ("salty", "salt of another length"), ("forged", "no trusted authority"),
+          ("salty", "salt of another length"), ("forged", "no trusted CA"),
           ("below", "is invalid"),
         ] {
           // The second connection resumes the session, without a chain.

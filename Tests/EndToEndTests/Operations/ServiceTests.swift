@@ -63,7 +63,7 @@ extension EndToEnd {
         #expect(socket.received[1].hasPrefix("EXTEND_TIMEOUT_USEC="))
         try eventually("it feeds the watchdog") {
           socket.received.count { $0 == "WATCHDOG=1" } >= 3
-            && socket.received.contains("STATUS=leader, takes payments")
+            && socket.received.contains("STATUS=leader, accepts payments")
         }
         #expect(!socket.received.contains("STOPPING=1"))
         node.signal(SIGTERM)
@@ -130,7 +130,7 @@ extension EndToEnd {
         #expect(line["fields"]["request_id"].string == #"mine"\1"#)
         #expect(try logged(quiet) == nil && !node.logText.contains("secret"))
         try reload("debug", until: "log.level was read again")
-        try reload("loud", until: "log.level stays")
+        try reload("loud", until: "log.level is unchanged")
         let loud = try ask("/health")
         #expect(try eventually("it is logged") { try logged(loud) }["level"].string == "debug")
       }

@@ -39,7 +39,7 @@ extension EndToEnd {
           let text = (result.output + result.errors).split(whereSeparator: \.isWhitespace)
             .joined(separator: " ")
           #expect(result.status == 9 && text.contains("newer version"), "\(result)")
-          #expect(!text.contains("damaged"), "\(result)")
+          #expect(!text.contains("corrupted"), "\(result)")
         }
         #expect(Array(try Data(contentsOf: URL(filePath: path))) == bytes)
       }

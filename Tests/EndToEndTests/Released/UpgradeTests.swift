@@ -24,7 +24,7 @@ extension EndToEnd {
         said.append(try data.expect(1, "syncpayd", ["--config", node.configuration]).errors)
         for text in said.map({ $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }) {
           #expect(text.contains("`syncpay upgrade \(data.cluster.directory)/"), "\(text)")
-          #expect(!text.contains("damaged"), "\(text)")
+          #expect(!text.contains("corrupted"), "\(text)")
         }
         // None of them has changed anything.
         try data.upgrade()

@@ -67,7 +67,7 @@ def _all(name: str, read: Callable[[Fields], T]) -> Callable[[Fields], list[T]]:
 def _about(id: str, read: Callable[[Fields], T]) -> Callable[[Fields], T]:
     def checked(body: Fields) -> T:
         if body["transaction_id"] != id:
-            raise ValueError("the answer is about another operation")
+            raise ValueError("the response is about another operation")
         return read(body)
 
     return checked
@@ -158,7 +158,7 @@ class Calls:
 
         def is_final(reply: Reply) -> bool:
             if reply.status == 200:
-                reply.cause = "the answer does not fit the request"
+                reply.cause = "the response does not match the request"
                 with contextlib.suppress(*UNREADABLE):
                     values.append(read(reply.body))
             return bool(values)
@@ -422,7 +422,7 @@ class Calls:
         while True:
             page = yield from self._read("/v1/events", {"after": position, **query}, _Page.read)
             if not page.covers(rights):
-                message = "The reader may read less than before; it would pass events or entries"
+                message = "The client's permissions were reduced, so it would miss events or entries"
                 raise Refused(403, "rights_changed", message)
             yield [one for one in page.events if one.sequence <= end]
             if page.next >= end:

@@ -84,7 +84,7 @@ class Nodes:
         try:
             return self._learn(url, reply.body)
         except UNREADABLE:
-            return Reply(cause="no syncpay node answers there")
+            return Reply(cause="no syncpay node responds there")
 
     def _learn(self, url: str, body: Fields) -> Reply | None:
         keys = {member["public_key"] for member in body["members"]} - {None}

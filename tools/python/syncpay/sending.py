@@ -77,7 +77,7 @@ def items_about(
                 else read({"type": line.type} | item)  # An answer without entries has no type.
                 for item, line in zip(items, lines, strict=True)
             ]
-    reply.cause, reply.may_have_recorded = "the answer does not fit the request", True
+    reply.cause, reply.may_have_recorded = "the response does not match the request", True
     return []
 
 

@@ -98,7 +98,7 @@ class _EntryFields:
 
     @property
     def sequence(self) -> int | None:
-        """Its event in the log."""
+        """The sequence of the entry's event in the log."""
         return optional(self.fields, "sequence", int)
 
     @property
@@ -116,22 +116,23 @@ class _EntryFields:
 
     @property
     def value_date(self) -> datetime.date | None:
-        """The day that the client gave."""
+        """The value date that the client specified."""
         return optional(self.fields, "value_date", datetime.date.fromisoformat)
 
     @property
     def force(self) -> bool:
-        """Whether it ignored limits and blocked accounts."""
+        """Whether the posting was forced, and so ignored limits and blocked accounts."""
         return bool(self.fields.get("force"))
 
     @property
     def original_reference(self) -> str | None:
-        """In lists: the reference of the hold or the payment that it refers to."""
+        """Only in lists of entries: the reference of the referenced hold or payment."""
         return optional(self.fields, "original_reference", str)
 
     @property
     def held_amount(self) -> Decimal | None:
-        """In lists: the total of a hold or an adjustment, or what a void or an expiry released."""
+        """Only in lists of entries: the total of a hold or an adjustment, or the amount that a void
+        or an expiry released."""
         return optional(self.fields, "held_amount", exact)
 
     @property
@@ -185,12 +186,13 @@ class _OperationFields:
 
     @property
     def account(self) -> str | None:
-        """In a rejection, the one at fault."""
+        """In a rejection, the account that caused it."""
         return optional(self.fields, "account", str)
 
     @property
     def member(self) -> int | None:
-        """The referenced leg; in a rejected group, the leg at fault."""
+        """The position of the referenced leg, or in a rejected group of the leg that caused the
+        rejection."""
         return optional(self.fields, "member", int)
 
     @property
@@ -274,17 +276,17 @@ class _OperationFields:
 
     @property
     def error(self) -> str | None:
-        """Why it was rejected."""
+        """Why the operation was rejected."""
         return optional(self.fields, "error", str)
 
     @property
     def field(self) -> str | None:
-        """The field at fault."""
+        """The field that caused the rejection."""
         return optional(self.fields, "field", str)
 
     @property
     def principal(self) -> str | None:
-        """Who sent it."""
+        """The principal that sent the operation."""
         return optional(self.fields, "principal", str)
 
     @property
@@ -298,7 +300,7 @@ class _OperationFields:
 
     @property
     def steps(self) -> list[Fields] | None:
-        """In the feed with entries=false."""
+        """The operation's postings, which the feed lists instead of entries with entries=false."""
         return optional(self.fields, "steps", list)
 
     @property
@@ -311,7 +313,7 @@ class _OperationFields:
 
     @property
     def annotations(self) -> dict[str, str] | None:
-        """In a look-up or a search, the pairs that were added later."""
+        """The metadata pairs that were added later; only in a look-up or a search."""
         return optional(self.fields, "annotations", dict)
 
     @property
@@ -358,7 +360,7 @@ class _StatementLineFields:
 
     @property
     def sequence(self) -> int:
-        """Its event in the log."""
+        """The sequence of the entry's event in the log."""
         return int(self.fields["sequence"])
 
     @property
@@ -371,37 +373,37 @@ class _StatementLineFields:
 
     @property
     def earliest(self) -> datetime.datetime | None:
-        """The earliest that its true time can be."""
+        """The earliest possible true time of the operation."""
         return optional(self.fields, "earliest", datetime.datetime.fromisoformat)
 
     @property
     def latest(self) -> datetime.datetime | None:
-        """The latest that its true time can be."""
+        """The latest possible true time of the operation."""
         return optional(self.fields, "latest", datetime.datetime.fromisoformat)
 
     @property
     def force(self) -> bool:
-        """Whether it ignored limits and blocked accounts."""
+        """Whether the posting was forced, and so ignored limits and blocked accounts."""
         return bool(self.fields.get("force"))
 
     @property
     def value_date(self) -> datetime.date | None:
-        """The day that the client gave."""
+        """The value date that the client specified."""
         return optional(self.fields, "value_date", datetime.date.fromisoformat)
 
     @property
     def date(self) -> datetime.date | None:
-        """Its day in the books."""
+        """The date on which the entry is booked."""
         return optional(self.fields, "date", datetime.date.fromisoformat)
 
     @property
     def original_reference(self) -> str | None:
-        """In lists: the reference of the hold or the payment that it refers to."""
+        """Only in lists of entries: the reference of the referenced hold or payment."""
         return optional(self.fields, "original_reference", str)
 
     @property
     def end_to_end_id(self) -> str | None:
-        """From a pain.001."""
+        """Taken from the ISO 20022 pain.001 file that contained the payment."""
         return optional(self.fields, "end_to_end_id", str)
 
 
@@ -410,5 +412,5 @@ class _MovementFields:
 
     @property
     def force(self) -> bool:
-        """Whether it ignored limits and blocked accounts."""
+        """Whether the posting was forced, and so ignored limits and blocked accounts."""
         return bool(self.fields.get("force"))

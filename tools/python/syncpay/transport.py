@@ -84,9 +84,9 @@ def _reply(answer: httpx.Response, content: bytes) -> Reply:
         cause = "" if status == 200 else body["error"] + " (" + body["code"] + ")"
     except (ValueError, KeyError, TypeError, ArithmeticError, RecursionError):
         if status == 413:
-            body = {"code": "body_too_large", "error": "A proxy refuses the size"}
+            body = {"code": "body_too_large", "error": "A proxy refused the request as too large"}
             return Reply(status, body, may_have_recorded=True)
-        return Reply(cause=f"no syncpay node answers there ({status})", may_have_recorded=True)
+        return Reply(cause=f"no syncpay node responds there ({status})", may_have_recorded=True)
     is_write = asked.method == "POST" and b"dry_run" not in asked.url.query
     in_doubt = status != 200 and (
         not classifier.is_of_node(status, body) or classifier.leaves_doubt(status, body["code"])
@@ -133,7 +133,7 @@ class Blocking(Connections[httpx.Client]):
             with self.http.stream(timeout=step.timeout, **step.options) as answer:
                 for piece in answer.iter_bytes():
                     if pieces and time.monotonic() > step.deadline:
-                        raise TimeoutError("the answer arrives too slowly")
+                        raise TimeoutError("the response arrives too slowly")
                     pieces.append(piece)
         except Exception as error:  # noqa: BLE001
             return _failure(error)

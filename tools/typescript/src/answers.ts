@@ -96,7 +96,7 @@ export type Reader<T> = (value: unknown) => T;
 
 function checked<T>(test: (value: unknown) => boolean): Reader<T> {
   return (value) => {
-    if (!test(value)) throw new TypeError("the answer has another form");
+    if (!test(value)) throw new TypeError("the response has an unexpected format");
     return value as T;
   };
 }

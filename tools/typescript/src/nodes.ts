@@ -135,7 +135,7 @@ export class Nodes {
       }
       return undefined;
     } catch {
-      return failure("no syncpay node answers there");
+      return failure("no syncpay node responds there");
     }
   }
 

@@ -54,7 +54,7 @@ export async function ask<T>(
     try {
       if (reply.status === 200) values.push(read(reply.body));
     } catch {
-      reply.cause = "the answer does not fit the request";
+      reply.cause = "the response does not match the request";
     }
     return values.length > 0;
   }
@@ -165,7 +165,7 @@ export async function* feed(
   while (true) {
     const page = await ask(nodes, "/v1/events", { ...query, after: position, wait }, feedPage);
     if (!covers(page.rights ?? {}, rights)) {
-      const message = "The reader may read less than before; it would pass events or entries";
+      const message = "The client's permissions were reduced, so it would miss events or entries";
       throw new Refused(403, "rights_changed", message);
     }
     const events = page.events.filter((event) => event.sequence <= end);

@@ -52,7 +52,7 @@ function itemsAbout<T>(reply: Reply, lines: Line[], read: answers.Reader<T>): (T
       return isProblem ? problemOf(answers.count(item.http_status), item) : read({ type, ...item });
     });
   } catch {
-    reply.cause = "the answer does not fit the request";
+    reply.cause = "the response does not match the request";
     reply.mayHaveRecorded = true;
     return [];
   }

@@ -120,9 +120,9 @@ export interface SpendingLimit {
 export interface Entry {
   account: string;
   currency: string;
-  /** 1, 2, 3, … without gaps. */
+  /** The entry's number in its account, from 1 on and without gaps. */
   number: number;
-  /** Its event in the log. */
+  /** The sequence of the entry's event in the log. */
   sequence?: number;
   transaction_id: string;
   /** The type of the posting. */
@@ -139,13 +139,13 @@ export interface Entry {
   held_in: Decimal;
   held_out: Decimal;
   reference?: string;
-  /** The day that the client gave. */
+  /** The value date that the client specified. */
   value_date?: string;
-  /** Whether it ignored limits and blocked accounts. */
+  /** Whether the posting was forced, and so ignored limits and blocked accounts. */
   force?: boolean;
-  /** In lists: the reference of the hold or the payment that it refers to. */
+  /** Only in lists of entries: the reference of the referenced hold or payment. */
   original_reference?: string;
-  /** In lists: the total of a hold or an adjustment, or what a void or an expiry released. */
+  /** Only in lists of entries: the total of a hold or an adjustment, or the amount that a void or an expiry released. */
   held_amount?: Decimal;
   /** The corrected time of its operation. */
   time?: string;
@@ -165,9 +165,9 @@ export interface Trial {
   hold?: string;
   payment?: string;
   final?: boolean;
-  /** In a rejection, the one at fault. */
+  /** In a rejection, the account that caused it. */
   account?: string;
-  /** The referenced leg; in a rejected group, the leg at fault. */
+  /** The position of the referenced leg, or in a rejected group of the leg that caused the rejection. */
   member?: number;
   floor?: string | null;
   ceiling?: string | null;
@@ -192,28 +192,28 @@ export interface Trial {
   spending_limit?: SpendingLimit | null;
   transaction_id: string;
   status?: string;
-  /** applied, or the first rule that the operation breaks. */
+  /** Either 'applied', or the code of the first rule that the operation breaks. */
   code: string;
   /** Whether the request was a retry. */
   duplicate: boolean;
-  /** Why it was rejected. */
+  /** Why the operation was rejected. */
   error?: string;
-  /** The field at fault. */
+  /** The field that caused the rejection. */
   field?: string;
-  /** Who sent it. */
+  /** The principal that sent the operation. */
   principal?: string;
   /** The legs of a group. */
   operations?: Fields[];
   event?: Fields;
-  /** As far as the client may read them. */
+  /** Only entries that your API key may read are included. */
   entries: Entry[];
-  /** In the feed with entries=false. */
+  /** The operation's postings, which the feed lists instead of entries with entries=false. */
   steps?: Fields[];
   /** In a dry run: the accounts whose limits were not checked. */
   unchecked?: string[];
   refunded?: Decimal;
   refunded_members?: Fields[];
-  /** In a look-up or a search, the pairs that were added later. */
+  /** The metadata pairs that were added later; only in a look-up or a search. */
   annotations?: Metadata;
   /** Whether only the newest annotations are included. */
   annotations_truncated?: boolean;
@@ -244,9 +244,9 @@ export interface Hold {
 export interface StatementLine {
   account?: string;
   currency?: string;
-  /** 1, 2, 3, … without gaps. */
+  /** The entry's number in its account, from 1 on and without gaps. */
   number: number;
-  /** Its event in the log. */
+  /** The sequence of the entry's event in the log. */
   sequence?: number;
   transaction_id: string | null;
   /** The type of the posting. */
@@ -260,37 +260,37 @@ export interface StatementLine {
   reference: string | null;
   /** The corrected time of its operation. */
   time: string;
-  /** The earliest that its true time can be. */
+  /** The earliest possible true time of the operation. */
   earliest?: string | null;
-  /** The latest that its true time can be. */
+  /** The latest possible true time of the operation. */
   latest?: string | null;
-  /** Whether it ignored limits and blocked accounts. */
+  /** Whether the posting was forced, and so ignored limits and blocked accounts. */
   force?: boolean;
-  /** The day that the client gave. */
+  /** The value date that the client specified. */
   value_date?: string;
-  /** Its day in the books. */
+  /** The date on which the entry is booked. */
   date?: string;
-  /** In lists: the reference of the hold or the payment that it refers to. */
+  /** Only in lists of entries: the reference of the referenced hold or payment. */
   original_reference?: string | null;
-  /** From a pain.001. */
+  /** Taken from the ISO 20022 pain.001 file that contained the payment. */
   end_to_end_id?: string;
 }
 
 /** An entry that moved money, with its day in the books. */
 export interface Movement {
-  /** 1, 2, 3, … without gaps. */
+  /** The entry's number in its account, from 1 on and without gaps. */
   number: number;
   transaction_id: string;
-  /** Its day in the books. */
+  /** The date on which the entry is booked. */
   date: string;
   /** The signed change of the balance. */
   amount: Decimal;
   other_account: string;
   reference?: string;
-  /** From a pain.001. */
+  /** Taken from the ISO 20022 pain.001 file that contained the payment. */
   end_to_end_id?: string;
-  /** From a pain.001. */
+  /** Taken from the ISO 20022 pain.001 file that contained the payment. */
   payment_information_id?: string;
-  /** Whether it ignored limits and blocked accounts. */
+  /** Whether the posting was forced, and so ignored limits and blocked accounts. */
   force?: boolean;
 }

@@ -61,11 +61,11 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
     if (status !== 413) {
       return {
         status: 0,
-        cause: `no syncpay node answers there (${status})`,
+        cause: `no syncpay node responds there (${status})`,
         mayHaveRecorded: true,
       };
     }
-    const problem = new Refused(status, "body_too_large", "A proxy refuses the size");
+    const problem = new Refused(status, "body_too_large", "A proxy refused the request as too large");
     return { status, problem, cause: problem.message, mayHaveRecorded: true };
   }
 }
@@ -122,7 +122,7 @@ async function once(send: typeof fetch, request: Attempt, isRead: boolean): Prom
       message?: string;
     };
     const said = ending.signal.aborted
-      ? "no answer in time"
+      ? "no response in time"
       : cause?.message || cause?.code || message || "fetch has failed";
     const isUnsent = unconnected.test(cause?.code ?? "");
     return { status: 0, cause: said, mayHaveRecorded: !isUnsent };

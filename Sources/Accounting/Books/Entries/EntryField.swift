@@ -43,8 +43,11 @@ package enum EntryField: CaseIterable, Sendable {
     switch self {
     case .account: Definition("account", .text, isAlways: true)
     case .currency: Definition("currency", .text, isAlways: true)
-    case .number: Definition("number", .integer, isAlways: true, "1, 2, 3, … without gaps")
-    case .sequence: Definition("sequence", .integer, "Its event in the log")
+    case .number:
+      Definition(
+        "number", .integer, isAlways: true,
+        "The entry's number in its account, from 1 on and without gaps")
+    case .sequence: Definition("sequence", .integer, "The sequence of the entry's event in the log")
     case .transactionID: Definition("transaction_id", .text, isAlways: true)
     case .type: Definition("type", .text, isAlways: true, "The type of the posting")
     case .member: Definition("member", .integer, "The position of its leg in a group")
@@ -59,21 +62,31 @@ package enum EntryField: CaseIterable, Sendable {
     case .heldAmount:
       Definition(
         "held_amount", .amount,
-        "In lists: the total of a hold or an adjustment, or what a void or an expiry released")
+        "Only in lists of entries: the total of a hold or an adjustment, or the amount "
+          + "that a void or an expiry released")
     case .reference: Definition("reference", .text)
     case .originalReference:
       Definition(
         "original_reference", .text,
-        "In lists: the reference of the hold or the payment that it refers to")
+        "Only in lists of entries: the reference of the referenced hold or payment")
     case .metadata: Definition("metadata", .object)
-    case .endToEndID: Definition("end_to_end_id", .text, "From a pain.001")
-    case .paymentInformationID: Definition("payment_information_id", .text, "From a pain.001")
+    case .endToEndID:
+      Definition(
+        "end_to_end_id", .text, "Taken from the ISO 20022 pain.001 file that contained the payment")
+    case .paymentInformationID:
+      Definition(
+        "payment_information_id", .text,
+        "Taken from the ISO 20022 pain.001 file that contained the payment")
     case .time: Definition("time", .time, "The corrected time of its operation")
-    case .earliest: Definition("earliest", .time, "The earliest that its true time can be")
-    case .latest: Definition("latest", .time, "The latest that its true time can be")
-    case .valueDate: Definition("value_date", .day, "The day that the client gave")
-    case .date: Definition("date", .day, "Its day in the books")
-    case .force: Definition("force", .flag, "Whether it ignored limits and blocked accounts")
+    case .earliest:
+      Definition("earliest", .time, "The earliest possible true time of the operation")
+    case .latest: Definition("latest", .time, "The latest possible true time of the operation")
+    case .valueDate: Definition("value_date", .day, "The value date that the client specified")
+    case .date: Definition("date", .day, "The date on which the entry is booked")
+    case .force:
+      Definition(
+        "force", .flag, "Whether the posting was forced, and so ignored limits and blocked accounts"
+      )
     }
   }
 

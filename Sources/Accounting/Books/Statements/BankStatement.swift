@@ -33,7 +33,8 @@ struct BankStatement {
     let key = statement.account
     guard units.magnitude < 1_000_000_000_000_000_000 else {
       throw StatementError(
-        sentence: "\(key.money(units)) has more than the 18 digits of camt.053; use CSV or JSON")
+        sentence:
+          "\(key.money(units)) has more than the 18 digits that camt.053 allows; use CSV or JSON")
     }
     return "<Amt Ccy=\"\(key.currency.code)\">\(key.money(abs(units)))</Amt>"
       + element("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
@@ -55,7 +56,7 @@ struct BankStatement {
     let scalars = Array(entry.shownReference.unicodeScalars)
     guard !(scalars + entry.other.unicodeScalars).contains(where: Self.isForbidden) else {
       throw StatementError(
-        sentence: "entry \(entry.number) has a character that XML lacks; use CSV or JSON")
+        sentence: "entry \(entry.number) has a character that XML does not allow; use CSV or JSON")
     }
     let lines = stride(from: 0, to: scalars.count, by: 140).map { start in
       let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
@@ -102,8 +103,8 @@ struct BankStatement {
     else {
       throw StatementError(
         sentence:
-          "camt.053 cannot hold \(key.currency.code): it has codes of three letters, and up "
-          + "to 5 decimals; use CSV or JSON")
+          "camt.053 cannot hold \(key.currency.code): it allows only three-letter codes "
+          + "and up to 5 decimals; use CSV or JSON")
     }
     // Accounting programs skip a statement whose id they have already imported.
     let sums = [statement.opening.balance, closing.balance, closing.heldOut]

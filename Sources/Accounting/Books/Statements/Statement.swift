@@ -50,8 +50,9 @@ package struct Statement: Sendable {
 
   /// What a reader should know if ``hasBackdated``.
   package static let backdatedNote: String =
-    "The account has backdated entries, and these figures go by the time of logging. The statement"
-    + " by date has each entry on its own day: say --dates value, or dates=value in the API."
+    "The account has backdated entries, and these figures use the time at which they were "
+    + "recorded. To list each entry under its value date, pass --dates value, or dates=value "
+    + "in the API."
 
   /// For a statement by booking date: its days, and whether all of them are closed.
   package private(set) var byDate: (days: Range<Day>, isFinal: Bool)?
@@ -151,7 +152,7 @@ package struct Statement: Sendable {
   }
 }
 
-/// Why a statement cannot be written in a form.
+/// The reason why a statement cannot be written in the requested format.
 package struct StatementError: Error, Sendable {
   /// The error message for the user.
   package let sentence: String

@@ -75,7 +75,7 @@ package struct StatementPage {
 
 extension Statement {
   static let interimNote =
-    "The log ends before the period does: the closing figures are those so far."
+    "The log ends before the period does: the closing figures may still change."
 
   private func money(_ units: Int128) -> String {
     ReportText.grouped(units, decimals: account.currency.exponent)
@@ -147,7 +147,8 @@ extension Statement {
     if !uncertain.isEmpty {
       sections.append(
         .init(
-          heading: "These entries may truly lie on the other side of the beginning or of the end.",
+          heading: "Within their error bounds, these entries may lie on either side of the "
+            + "period's start or end.",
           titles: [">no.", "operation", ">not before", ">not after", "listed", ">amount"],
           rows: uncertain.map { entry in
             let times = [entry.time.earliest, entry.time.latest].map {
@@ -161,7 +162,9 @@ extension Statement {
     }
     if undatableCount > 0 {
       sections.append(
-        .init(heading: "Entries whose time only an unconfirmed clock gives: \(undatableCount)."))
+        .init(
+          heading:
+            "Entries whose time only an unsynchronized clock has recorded: \(undatableCount)."))
     }
     return StatementPage(
       title: title, sections: sections)

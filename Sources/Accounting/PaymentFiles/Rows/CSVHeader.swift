@@ -103,9 +103,11 @@ struct CSVHeader {
     guard let first = titles.first else { return nil }
     throw FileFault(
       line: first.line,
-      "\(first.text.shown) does not name the columns, nor does a line below it. They are "
-        + PaymentFile.columns.joined(separator: ", ") + ". Give other names like --column"
-        + " receiver=Payee, or without a header numbers like --column receiver=1.")
+      "\(first.text.shown) does not name the columns, nor does a line below it. The "
+        + "expected columns are "
+        + PaymentFile.columns.joined(separator: ", ")
+        + ". Map other names like --column receiver=Payee, or use numbers like --column "
+        + "receiver=1 if there is no header.")
   }
 
   /// Returns the number of cells that a row without a header must have.
@@ -152,7 +154,7 @@ struct CSVHeader {
         "\(title.text.shown) looks like a payment, but "
           + (line == nil
             ? "lacks cells. Complete it, or remove it."
-            : "stands above the line that names the columns. Move it below that, or remove it."))
+            : "is above the header. Move it below the header, or remove it."))
     }
   }
 
@@ -180,7 +182,7 @@ struct CSVHeader {
       throw FileFault(
         line: line,
         "none of the columns is the \(name): name it with --column \(name)=NAME"
-          + (field == .sender ? ", or give the account with --from." : "."))
+          + (field == .sender ? ", or specify the account with --from." : "."))
     }
     if let given = options.dateColumn, columns.count(where: \.isValueDate) != 1 {
       throw FileFault(line: line, "exactly one column must be '\(given)', which --column names.")
@@ -196,8 +198,8 @@ struct CSVHeader {
       let name = column.name.isEmpty ? "\(position + 1)" : column.name
       throw FileFault(
         line: line,
-        "the column '\(name)' is not known, and nothing states the currency. Say --column"
-          + " 'currency=\(name)', or --currency CODE, or --ignore-column '\(name)' for USD.")
+        "the column '\(name)' is not known, and nothing states the currency. Pass --column "
+          + "'currency=\(name)', or --currency CODE, or --ignore-column '\(name)' for USD.")
     }
   }
 }

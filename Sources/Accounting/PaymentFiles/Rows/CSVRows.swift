@@ -76,7 +76,7 @@ struct CSVRows: RowSource {
       let hasAmount =
         cells.count > amountPosition && cells[amountPosition].bytes.contains(where: \.isDigit)
       if !hasAmount, try isHeader(whole, line: line) {
-        remarks.skip(whole, line: line, as: "the header again")
+        remarks.skip(whole, line: line, as: "a repeated header")
         continue
       }
       guard !record.isMalformed else {
@@ -101,8 +101,8 @@ struct CSVRows: RowSource {
     guard other.separator == header.separator, names(other) == names(header) else {
       throw FileFault(
         line: line,
-        "\(text.shown) is a second header, with other columns or another order. Pay the files that"
-          + " were joined one by one.")
+        "\(text.shown) is a second header, with other columns or another order. If you "
+          + "have joined several files, pay them one by one.")
     }
     return true
   }
@@ -136,9 +136,9 @@ struct CSVRows: RowSource {
     if let split, split.count > narrowest {
       throw FileFault(
         line: split.line,
-        "\(split.text.shown) has \(split.count) fields, and another row \(narrowest). An"
-          + " amount with a"
-          + " comma needs quotation marks; otherwise give all rows as many fields.")
+        "\(split.text.shown) has \(split.count) fields, and another row \(narrowest). An "
+          + "amount with a comma needs quotation marks; otherwise all rows must have the same "
+          + "number of fields.")
     }
     guard !hasWarnedOfCells, header.columns.last?.fields.isEmpty == false,
       !cells.dropFirst(width).allSatisfy(\.isBlank)
@@ -150,7 +150,7 @@ struct CSVRows: RowSource {
   private func countFault(_ cells: [Cell], _ text: [UInt8], line: Int) -> FileFault {
     let cure =
       cells.count < width
-      ? "Is it cut off, or no payment?"
+      ? "Is it truncated, or not a payment?"
       : "A cell with a \(header.separator == 0x2c ? "comma" : "separator") needs quotation marks."
     return FileFault(
       line: line,

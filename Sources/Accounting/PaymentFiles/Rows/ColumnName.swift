@@ -98,9 +98,9 @@ struct ColumnName {
     guard isTitled || isDate else { return }
     throw FileFault(
       line: line,
-      "there is no \(PaymentFile.dateField), but '\(name)' is \(cell.bytes.shown). Say --column"
-        + " '\(PaymentFile.dateField)=\(name)' to book the rows on these dates, or --ignore-column"
-        + " '\(name)' to book them today.")
+      "there is no \(PaymentFile.dateField), but '\(name)' is \(cell.bytes.shown). Pass "
+        + "--column '\(PaymentFile.dateField)=\(name)' to book the rows on these dates, or "
+        + "--ignore-column '\(name)' to book them today.")
   }
 
   /// A hint that tells the user how to read this column, if it is unread and may contain value
@@ -108,7 +108,7 @@ struct ColumnName {
   var dateAdvice: String? {
     let simple = PaymentField.simpleName(name)
     guard isUnknown, simple.hasSuffix("date") || simple.hasSuffix("datum") else { return nil }
-    return "To book the payments on their dates, say --column '\(PaymentFile.dateField)=\(name)'."
+    return "To book the payments on their dates, pass --column '\(PaymentFile.dateField)=\(name)'."
   }
 
   /// The fields whose names resemble the column's.
@@ -128,8 +128,8 @@ struct ColumnName {
     if let today, WrittenDate.earliest(cell.trimmed).map({ $0 > today }) == true {
       throw FileFault(
         line: line,
-        "'\(name)' is \(cell.bytes.shown), which has not come. To pay now, say"
-          + " --ignore-column '\(name)'."
+        "'\(name)' is \(cell.bytes.shown), which is in the future. To pay now, pass "
+          + "--ignore-column '\(name)'."
       )
     }
     guard mayChangeEffect else { return }
@@ -141,16 +141,17 @@ struct ColumnName {
     guard movesNothing || PaymentField.changesEffect(name, value) else { return }
     throw FileFault(
       line: line,
-      "'\(name)' is \(cell.bytes.shown), but a file pays each whole amount at once. "
+      "'\(name)' is \(cell.bytes.shown), but a file can only contain immediate payments of "
+        + "the full amount. "
         + (movesNothing ? "Remove such lines" : "Send such operations to POST /v1/operations")
-        + ", or say --ignore-column '\(name)'.")
+        + ", or pass --ignore-column '\(name)'.")
   }
 
   /// Returns the error for an unknown column whose name resembles that of a missing field.
   func fault(near field: PaymentField, line: Int) -> FileFault {
     FileFault(
       line: line,
-      "there is no \(field.rawValue), but '\(name)', which is not known. Say --column"
-        + " '\(field.rawValue)=\(name)' to read it, or --ignore-column '\(name)'.")
+      "there is no \(field.rawValue) column, but an unknown column '\(name)'. Pass "
+        + "--column '\(field.rawValue)=\(name)' to read it, or --ignore-column '\(name)'.")
   }
 }

@@ -81,9 +81,8 @@ struct CreditTransferFields {
       ignored.allSatisfy(["sender", "reference", "reqdexctndt"].contains)
     else {
       throw FileFault(
-        "a pain.001 has no columns: leave out --column. --ignore-column may name sender,"
-          + " reference and"
-          + " ReqdExctnDt.")
+        "a pain.001 has no columns: omit --column. --ignore-column may name sender, "
+          + "reference and ReqdExctnDt.")
     }
   }
 
@@ -200,12 +199,13 @@ struct CreditTransferFields {
       }
       guard first.code != code else { continue }
       let text =
-        "line \(line): the account \(written.shown) \(name) \(code.shown), and in line"
-        + " \(first.line) \(kind < 2 ? "at " : "")\(first.code.shown)."
-        + " The ledger has one account for both."
+        "line \(line): the account \(written.shown) \(name) \(code.shown), and in line "
+        + "\(first.line) \(kind < 2 ? "at " : "")\(first.code.shown). Both would become the "
+        + "same account in the ledger."
       guard allowsSimilarNames else {
         throw FileFault(
-          text + " Write IBANs or the bank's code into the numbers, or say --allow-similar-names.")
+          text + " Use IBANs, add the bank's code to the account numbers, or pass "
+            + "--allow-similar-names.")
       }
       remarks.warn(text)
     }

@@ -76,7 +76,7 @@ struct CreditTransferRows: RowSource {
     if case .end = event, isLeaf {
       try keep(value, at: path.dropFirst(depth).joined(separator: "/"), line)
     } else if !value.isEmpty {
-      throw FileFault(line: line, "\(value.shown) stands between elements: remove it.")
+      throw FileFault(line: line, "\(value.shown) is text outside any element: remove it.")
     }
     guard case .start(_, let name, let attributes) = event else {
       isLeaf = false
@@ -87,11 +87,11 @@ struct CreditTransferRows: RowSource {
     isLeaf = true
     path.append(name)
     guard path.count <= Self.depthMax else {
-      throw FileFault(line: line, "it is nested too deeply.")
+      throw FileFault(line: line, "the XML is nested too deeply.")
     }
     if name == "PmtInf" || name == "CdtTrfTxInf" {
       guard path.count == depth + 1, open.count == (name == "PmtInf" ? 1 : 2) else {
-        throw FileFault(line: line, "\(name) is not in its place.")
+        throw FileFault(line: line, "\(name) is not allowed at this position.")
       }
       open.append(Totals(line: line))
     } else if path.count == 3, name == "GrpHdr" {
@@ -119,15 +119,16 @@ struct CreditTransferRows: RowSource {
     }
     envelopeDepth += 1
     guard envelopeDepth <= Self.depthMax else {
-      throw FileFault(line: line, "it is nested too deeply.")
+      throw FileFault(line: line, "the XML is nested too deeply.")
     }
     return false
   }
 
   private static func notRead(_ element: (space: String, name: String)) -> FileFault {
     FileFault(
-      "the file is XML or HTML, but no pain.001: it has \(Array(element.name.utf8).shown) in"
-        + " \(Array(element.space.utf8).shown). Save the payments as CSV, JSON or pain.001.")
+      "the file is XML or HTML, but not a pain.001: it has "
+        + "\(Array(element.name.utf8).shown) in \(Array(element.space.utf8).shown). Save the "
+        + "payments as CSV, JSON or pain.001.")
   }
 
   private static let once = Set(
@@ -143,7 +144,7 @@ struct CreditTransferRows: RowSource {
     guard Self.once.contains(key) || CreditTransferFields.remittance.contains(key) else { return }
     let earlier = open[open.count - 1].values[key]
     guard earlier == nil || !Self.once.contains(key) else {
-      throw FileFault(line: line, "\(key) is given twice.")
+      throw FileFault(line: line, "\(key) is specified twice.")
     }
     guard earlier?.count ?? 0 <= TextSource.rowByteCountMax else {
       throw FileFault(line: line, "a text is too long for a payment.")
@@ -159,14 +160,14 @@ struct CreditTransferRows: RowSource {
     let digits = whole + fraction + repeatElement(0x30, count: max(decimals - fraction.count, 0))
     guard parts.count <= 2, text.contains(where: \.isDigit), digits.allSatisfy(\.isDigit),
       fraction.count <= decimals, whole.count <= 18, let units = Int128(Array(digits).text)
-    else { throw FileFault(line: line, "\(text.shown) is no amount: write it like 1250.50.") }
+    else { throw FileFault(line: line, "\(text.shown) is not an amount: write it like 1250.50.") }
     return (units, (whole.isEmpty ? [0x30] : whole) + (fraction.isEmpty ? [] : [0x2e] + fraction))
   }
 
   private func check(_ totals: Totals, _ prefix: String, _ name: String) throws(FileFault) {
     let stated = totals.values[prefix + "NbOfTxs"]
     guard stated != nil || prefix.isEmpty else {
-      throw FileFault("the file has no NbOfTxs, which pain.001 demands in GrpHdr.")
+      throw FileFault("the file has no NbOfTxs, which pain.001 requires in GrpHdr.")
     }
     if let stated, Int(stated.text) != totals.count {
       throw FileFault(
@@ -197,7 +198,10 @@ struct CreditTransferRows: RowSource {
     let (units, amount) = try Self.decimal(try required(own[key], "amount"), line)
     let currency = try required(own[key + "@Ccy"], "currency")
     if let other = own["Amt/EqvtAmt/CcyOfTrf"], other != currency {
-      throw FileFault(line: line, "it asks for \(currency.shown) to be changed to \(other.shown).")
+      throw FileFault(
+        line: line,
+        "the payment requests a conversion from \(currency.shown) to \(other.shown), which "
+          + "is not supported.")
     }
     for place in open.indices {
       let (sum, isBeyond) = open[place].sum.addingReportingOverflow(units)
@@ -216,7 +220,7 @@ struct CreditTransferRows: RowSource {
   /// that are due.
   private func checkTerms(_ block: Totals) throws(FileFault) -> [UInt8] {
     if let method = block.values["PmtMtd"], !["TRF", "TRA"].contains(method.text) {
-      throw FileFault(line: block.line, "PmtMtd is \(method.shown), and no transfer.")
+      throw FileFault(line: block.line, "PmtMtd is \(method.shown), which is not a transfer.")
     }
     guard let date = ["", "/Dt", "/DtTm"].compactMap({ block.values["ReqdExctnDt" + $0] }).first
     else { return [] }
@@ -232,7 +236,7 @@ struct CreditTransferRows: RowSource {
     guard !fields.ignores("reqdexctndt"), !isDate || isEarly else { return isDate ? day : [] }
     throw FileFault(
       line: block.line,
-      "ReqdExctnDt \(date.shown) " + (isDate ? "has not come" : "is no date")
-        + ". To pay now, say --ignore-column ReqdExctnDt.")
+      "ReqdExctnDt \(date.shown) " + (isDate ? "is in the future" : "is not a date")
+        + ". To pay now, pass --ignore-column ReqdExctnDt.")
   }
 }

@@ -103,9 +103,8 @@ struct FileRow: Sendable {
     }
     throw FileFault(
       line: line,
-      "the currency is \(given.bytes.shown), and the amount is in \(code). Correct one of"
-        + " them, or say"
-        + " --ignore-column currency.")
+      "the currency is \(given.bytes.shown), and the amount is in \(code). Correct one of "
+        + "them, or pass --ignore-column currency.")
   }
 
   /// Stores a cell with the value date. A secondary date column is used only if the primary one is
@@ -115,7 +114,7 @@ struct FileRow: Sendable {
       column.isSecondDate
       ? exchange(&hasDates.second, with: true) : exchange(&hasDates.first, with: true)
     guard !isRepeated else {
-      throw FileFault(line: line, "the value date is given twice: remove one.")
+      throw FileFault(line: line, "the value date is specified twice: remove one.")
     }
     if date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank { date = cell }
   }
@@ -130,7 +129,7 @@ struct FileRow: Sendable {
       throw FileFault(line: line, "'\(column.name)' is not UTF-8. Name the file's --encoding.")
     }
     guard !metadata.contains(where: { $0.key == key }) else {
-      throw FileFault(line: line, "'\(column.name)' is given twice: remove one.")
+      throw FileFault(line: line, "'\(column.name)' is specified twice: remove one.")
     }
     metadata.append((key, cell.bytes))
   }

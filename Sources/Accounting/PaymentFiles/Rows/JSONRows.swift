@@ -48,7 +48,7 @@ struct JSONRows: RowSource {
       _ = try text.next()
     }
     guard let arrayLine else { return nil }
-    throw FileFault(line: arrayLine, "this array has no end. Is the file cut off?")
+    throw FileFault(line: arrayLine, "this array has no end. Is the file truncated?")
   }
 
   /// Consumes and returns the next JSON object, up to its closing brace.
@@ -152,7 +152,7 @@ struct JSONRows: RowSource {
       where key.isExact || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })
       {
         guard row[field] == nil else {
-          throw FileFault(line: line, "the \(field.rawValue) is given twice: remove one.")
+          throw FileFault(line: line, "the \(field.rawValue) is specified twice: remove one.")
         }
         row[field] = member.cell
       }
@@ -177,8 +177,8 @@ struct JSONRows: RowSource {
     guard row[.amount] != nil || row[.sender] != nil || row[.receiver] != nil else {
       throw FileFault(
         line: line,
-        "\(object.shown) has no sender, receiver or amount. Each object must be one payment; give"
-          + " other keys like --column receiver=payee.")
+        "\(object.shown) has no sender, receiver or amount. Each object must be one "
+          + "payment; specify other keys like --column receiver=payee.")
     }
     return row
   }

@@ -29,7 +29,7 @@ struct BAI2Reader {
         _ = next()
         return date.isEmpty ? nil : try Day(digits: date, line: line)
       case "D": for _ in 0..<2 * min(next().wholeNumber ?? 0, 1000) { _ = next() }
-      default: throw FileFault(line: line, "\(type.shown) is no funds type of BAI2.")
+      default: throw FileFault(line: line, "\(type.shown) is not a BAI2 funds type.")
       }
       return nil
     }
@@ -72,14 +72,14 @@ struct BAI2Reader {
       }
       if let record { try reader.take(record, &files) }
       guard code != nil || !reader.isInFile else {
-        throw FileFault(line: line, "\(whole.shown) is no record of BAI2.")
+        throw FileFault(line: line, "\(whole.shown) is not a BAI2 record.")
       }
       (record, byteCount) = (
         code.map { Record(line: line, code: $0, rest: [bytes.dropFirst(3)]) }, 0
       )
     }
     if let record { try reader.take(record, &files) }
-    if reader.isInFile { throw FileFault("the file has no last record, 99. Is it cut off?") }
+    if reader.isInFile { throw FileFault("the file lacks its trailer record 99. Is it truncated?") }
   }
 
   private mutating func take(_ whole: Record, _ files: inout StatementFiles) throws(FileFault) {
@@ -121,11 +121,13 @@ struct BAI2Reader {
       if let stated = record.next().wholeNumber, stated != count {
         throw FileFault(
           line: line,
-          "it counts \(ReportText.count(stated, noun)), and there are \(count). Is a part missing?")
+          "the trailer counts \(ReportText.count(stated, noun)), but there are \(count). "
+            + "Is a part missing?")
       }
       for section in sections { try files.add(section) }
       (isInFile, group, sections, lastSections) = (group != nil, nil, [], [:])
-    default: throw FileFault(line: line, "the record \(record.code) is not in its place.")
+    default:
+      throw FileFault(line: line, "the record \(record.code) is not allowed at this position.")
     }
   }
 

@@ -42,8 +42,8 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
 }
 
 extension BankAmount {
-  /// Reads digits with an optional sign, and a point or a comma before the decimals.
-  /// `impliedDecimals`: this many digits are decimals, and there is no mark.
+  /// Reads digits with an optional sign, and a point or a comma before the decimals. With
+  /// `impliedDecimals`, the text has no decimal mark, and that many digits are decimals.
   init(_ text: some Collection<UInt8>, impliedDecimals: Int? = nil, line: Int) throws(FileFault) {
     let isNegative = text.first == UInt8(ascii: "-")
     let number = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0)
@@ -53,15 +53,15 @@ extension BankAmount {
     let hasMark = impliedDecimals == nil && rest.first.map(".,".utf8.contains) == true
     guard rest.isEmpty || hasMark, fraction.allSatisfy(\.isDigit),
       !whole.isEmpty || !fraction.isEmpty
-    else { throw FileFault(line: line, "\(Array(text).shown) is no amount.") }
+    else { throw FileFault(line: line, "\(Array(text).shown) is not an amount.") }
     while fraction.last == 0x30 { fraction.removeLast() }
     guard whole.drop(while: { $0 == 0x30 }).count <= Self.wholeDigitCountMax,
       fraction.count <= Self.decimals
     else {
       throw FileFault(
         line: line,
-        "the amount \(Array(text).shown) has more than \(Self.wholeDigitCountMax) digits before its"
-          + " mark, or \(Self.decimals) after it.")
+        "the amount \(Array(text).shown) has more than \(Self.wholeDigitCountMax) digits "
+          + "before its decimal mark, or \(Self.decimals) after it.")
     }
     func add(_ sum: Int128, _ digit: UInt8) -> Int128 { sum * 10 + Int128(digit - 0x30) }
     let digits = fraction.reduce(whole.reduce(0, add), add)

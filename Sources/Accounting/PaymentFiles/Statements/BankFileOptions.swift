@@ -58,7 +58,9 @@ package struct BankFileOptions: Sendable, Equatable {
     for (name, value) in settings {
       var again: BankFileOptions = self
       try again.set(name, to: value)
-      guard again == self else { throw FileFault("\(name) '\(value)' contradicts a later one.") }
+      guard again == self else {
+        throw FileFault("\(name) '\(value)' conflicts with a later option.")
+      }
     }
   }
 
@@ -97,7 +99,8 @@ package struct BankFileOptions: Sendable, Equatable {
       areNegative[field] = parts[1] == "negative"
     default:
       throw FileFault(
-        "\(Array(name.utf8).shown) is no setting of a layout. --show --write-layout writes one.")
+        "\(Array(name.utf8).shown) is not a layout setting. To create a layout, pass "
+          + "--show --write-layout.")
     }
     if value.isEmpty { throw FileFault("\(name) needs a value.") }
   }
@@ -131,11 +134,17 @@ package struct BankFileOptions: Sendable, Equatable {
         [dateOrder.map { "date-order \($0)" }, decimalMark.map { "decimal-mark \($0)" }]
       ),
       (
-        "signs is amount (debits are negative), reversed, or column (word debit=, word credit=).",
+        "Set 'signs' to 'amount' if debits are negative, to 'reversed' if they are "
+          + "positive, or to 'column' if a column marks them ('word debit=TEXT' and 'word "
+          + "credit=TEXT').",
         [signs.map { "signs \($0)" }, fees.map { "fees \($0)" }] + written + stated(.debit)
       ),
-      ("Statuses: word booked=TEXT or word unbooked=TEXT.", stated(.booked)),
-      ("Special rows: word balance=TEXT, word skip=TEXT or word entry=TEXT.", stated(.entry)),
+      ("To define a status, add 'word booked=TEXT' or 'word unbooked=TEXT'.", stated(.booked)),
+      (
+        "To treat rows that contain TEXT as balances, to skip them, or to treat them as "
+          + "entries, add 'word balance=TEXT', 'word skip=TEXT' or 'word entry=TEXT'.",
+        stated(.entry)
+      ),
     ]
     return sections.map { "# \($0)\n" + $1.compactMap { $0.map { $0 + "\n" } }.joined() }
       .joined(separator: "\n")

@@ -65,7 +65,7 @@ struct CamtReader {
       }
     } while !piece.isEmpty
     guard !hasMessage else { return }
-    throw FileFault("the file is XML, but no camt.052, .053 or .054: it has \(reader.root).")
+    throw FileFault("the file is XML, but not a camt.052, .053 or .054: it has \(reader.root).")
   }
 
   private mutating func take(_ event: XMLReader.Event, _ files: inout StatementFiles)
@@ -79,7 +79,7 @@ struct CamtReader {
       if root.isEmpty { root = Array((space.isEmpty ? name : space).utf8).shown }
       path.append(name)
       guard path.count <= Self.depthMax else {
-        throw FileFault(line: line, "it is nested too deeply.")
+        throw FileFault(line: line, "the XML is nested too deeply.")
       }
       let place = attributes.firstIndex(of: "Ccy").flatMap { $0.isMultiple(of: 2) ? $0 : nil }
       currency = place.map { attributes[$0 + 1].uppercased() } ?? ""
@@ -244,7 +244,7 @@ struct CamtReader {
   private func day(_ value: [UInt8]) throws(FileFault) -> Day {
     let numbers = [0..<4, 5..<7, 8..<10].map { value.count < 10 ? 0 : value[$0].wholeNumber ?? 0 }
     guard let day = Day(year: numbers[0], month: numbers[1], day: numbers[2]) else {
-      throw FileFault(line: line, "\(value.shown) is no date from 1970 on.")
+      throw FileFault(line: line, "\(value.shown) is not a valid date in 1970 or later.")
     }
     return day
   }

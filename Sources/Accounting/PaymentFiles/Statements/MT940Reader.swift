@@ -33,12 +33,12 @@ struct MT940Reader {
     if let field = reader.field, field.tag.hasPrefix("62"), field.lines.count == 1,
       !text.wasLineEnded, !field.lines[0].contains(where: ".,".utf8.contains)
     {
-      throw FileFault(line: field.line, "this balance has no decimal comma. Is it cut off?")
+      throw FileFault(line: field.line, "this balance has no decimal comma. Is it truncated?")
     }
     if let field = reader.field, field.lines.count > 1, let last = field.lines.last,
       last.first == colon, last.count <= 4
     {
-      throw FileFault(line: line, "the file ends with \(last.shown). Is it cut off?")
+      throw FileFault(line: line, "the file ends with \(last.shown). Is it truncated?")
     }
     try reader.endField(&files)
     try reader.endStatement(&files)
@@ -126,7 +126,7 @@ struct MT940Reader {
   /// Parses a balance field, such as `C251130EUR1250,5`.
   private mutating func take(balance text: [UInt8], tag: String, line: Int) throws(FileFault) {
     guard text.count > 7, "CD".utf8.contains(text[0]) else {
-      throw FileFault(line: line, "\(text.shown) is no balance.")
+      throw FileFault(line: line, "\(text.shown) is not a balance.")
     }
     let day = try Day(digits: text[1..<7], line: line)
     let code = text[7...].prefix { !$0.isDigit && $0 != UInt8(ascii: ",") }
@@ -135,10 +135,11 @@ struct MT940Reader {
       text[0] == UInt8(ascii: "D") ? -written : written, Array(code).bankText()
     )
     guard currency.isEmpty || currency.utf8.count == 3 else {
-      throw FileFault(line: line, "\(text.shown) is no balance.")
+      throw FileFault(line: line, "\(text.shown) is not a balance.")
     }
     guard tag.hasPrefix("60") ? statement?.opening == nil : statement?.closing == nil else {
-      throw FileFault(line: line, "this balance is the second of its kind. Is a part missing?")
+      throw FileFault(
+        line: line, "this kind of balance appears twice in one statement. Is a part missing?")
     }
     if let own = statement?.currency, own != currency, !currency.isEmpty {
       statement?.faults.append("a balance is in \(currency), not in the account's currency.")
@@ -175,7 +176,9 @@ struct MT940Reader {
       let nearest = days.min {
         abs($0.number - valueDate.number) < abs($1.number - valueDate.number)
       }
-      guard let nearest else { throw FileFault(line: line, "\(Array(written).shown) is no day.") }
+      guard let nearest else {
+        throw FileFault(line: line, "\(Array(written).shown) is not a day.")
+      }
       entry.date = nearest
     }
     // R marks a reversal, and E an expected entry. A letter of the currency may follow.
@@ -189,7 +192,7 @@ struct MT940Reader {
     let digits = rest.prefix { $0.isDigit || ".,".utf8.contains($0) }
     let amount = try BankAmount(digits, line: line)
     guard digits.endIndex < rest.endIndex || !more.isEmpty else {
-      throw FileFault(line: line, "the entry \(text.shown) ends in its amount. Is it cut off?")
+      throw FileFault(line: line, "the entry \(text.shown) ends in its amount. Is it truncated?")
     }
     (entry.amount, entry.isBooked) = (isDebit ? -amount : amount, mark.first != "E")
     rest = rest[digits.endIndex...].dropFirst(4)
@@ -206,7 +209,7 @@ struct MT940Reader {
     defer { (unbooked, openingDay, isAfterEntry) = ([], nil, false) }
     let isInterim = whole.opening == nil && whole.currency != nil
     guard whole.closing != nil || isInterim else {
-      throw FileFault(line: whole.line, "this statement has no closing balance. Is it cut off?")
+      throw FileFault(line: whole.line, "this statement has no closing balance. Is it truncated?")
     }
     if let day = openingDay, let through = whole.through, day <= through {
       // The day is that of the last closing balance; some banks write a month's first instead.

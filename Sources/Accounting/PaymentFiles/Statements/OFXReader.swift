@@ -46,7 +46,7 @@ struct OFXReader {
       }
     }
     try reader.take(name, [], line: line, &files)
-    if reader.isInDocument { throw FileFault("the file has no </OFX>. Is it cut off?") }
+    if reader.isInDocument { throw FileFault("the file has no </OFX>. Is it truncated?") }
   }
 
   /// Reads up to the end of a tag, a comment or CDATA.
@@ -60,7 +60,7 @@ struct OFXReader {
       }
       tag.append(byte)
     }
-    throw FileFault(line: text.line, "a tag has no end. Is the file cut off?")
+    throw FileFault(line: text.line, "a tag has no end. Is the file truncated?")
   }
 
   private static func unescaped(_ value: [UInt8]) -> [UInt8] {
@@ -92,7 +92,9 @@ struct OFXReader {
     case "STMTTRN", "STMTTRNP", "/STMTTRN", "/STMTTRNP", "/BANKTRANLIST":
       try endEntry()
       guard name.first != "/" else { return }
-      guard statement != nil else { throw FileFault(line: line, "this entry has no statement.") }
+      guard statement != nil else {
+        throw FileFault(line: line, "this entry is outside any statement.")
+      }
       try files.count(line: line)
       entry = (line, name == "STMTTRNP" ? [name: []] : [:])
     case _ where Self.statements.contains(name):
@@ -131,7 +133,7 @@ struct OFXReader {
       AmountText.decimals(of: currency ?? "") < 3
     {
       throw FileFault(
-        line: line, "the amount \(text.shown) is ambiguous: OFX has no groups of thousands.")
+        line: line, "the amount \(text.shown) is ambiguous: OFX has no thousands separators.")
     }
     guard let mark = AmountText(text)?.mark, text.count(where: ".,".utf8.contains) > 1 else {
       return try BankAmount(text.filter { $0 != 0x20 }, line: line)
@@ -172,13 +174,13 @@ struct OFXReader {
     if let day = exchange(&balanceDay, with: nil) {
       if let end = whole.through, day > end + 1 {
         whole.notes.append(
-          "its balance is that of \(day), after its last day, and is not compared.")
+          "its balance is dated \(day), after its last day, and is not compared.")
         whole.isClosingOfOtherDay = true
       }
       if whole.entries.contains(where: { $0.isBooked && $0.date > day }), whole.closing != nil {
         // Some banks include such entries in the balance, and others do not.
         whole.notes.append(
-          "its balance is that of \(day), before its last entry, and is not compared.")
+          "its balance is dated \(day), before its last entry, and is not compared.")
         whole.isClosingOfOtherDay = true
       }
       // DTEND is not part of the period, but many banks write the last day.
@@ -195,7 +197,7 @@ struct OFXReader {
       if whole.entries.contains(where: \.amount.isNegative) {
         whole.notes.append(text)
       } else {
-        whole.faults.append(text + " If that is right, say --signs amount.")
+        whole.faults.append(text + " If that is right, pass --signs amount.")
       }
     }
     try files.add(whole)

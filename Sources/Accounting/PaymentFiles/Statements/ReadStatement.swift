@@ -62,7 +62,7 @@ package struct ReadStatement: Sendable {
   mutating func check(count stated: Int?, of kind: String, where isCounted: (BankEntry) -> Bool) {
     let count = entries.count(where: isCounted)
     if let stated, stated != count {
-      faults.append("it counts \(stated) \(kind), and has \(count).")
+      faults.append("the statement declares \(stated) \(kind), but contains \(count).")
     }
   }
 

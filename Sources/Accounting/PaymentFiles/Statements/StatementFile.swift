@@ -64,7 +64,7 @@ package struct StatementFiles {
     guard count > countMax else { return }
     throw FileFault(
       line: line,
-      "the files have more than \(ReportText.grouped(countMax)) entries: take a shorter period.")
+      "the files have more than \(ReportText.grouped(countMax)) entries: choose a shorter period.")
   }
 
   mutating func add(_ read: consuming ReadStatement) throws(FileFault) {
@@ -96,7 +96,7 @@ extension Day {
     let year = written + (digits.count == 8 ? 0 : written < 80 ? 2000 : 1900)
     let days = month == 2 && (29...30).contains(day) ? [29, 28] : [day]
     guard let found = days.lazy.compactMap({ Day(year: year, month: month, day: $0) }).first else {
-      throw FileFault(line: line, "\(Array(digits).shown) is no date from 1970 on.")
+      throw FileFault(line: line, "\(Array(digits).shown) is not a valid date in 1970 or later.")
     }
     self = found
   }

@@ -42,7 +42,7 @@ struct RowStatus {
     guard isMixed, let unknown else { return }
     throw FileFault(
       line: unknown.line,
-      "'\(column)' is \(unknown.text.shown), and other rows have another status. Remove the lines"
-        + " that must not be paid, and say --ignore-column '\(column)'.")
+      "'\(column)' is \(unknown.text.shown), and other rows have another status. Remove "
+        + "the lines that must not be paid, and pass --ignore-column '\(column)'.")
   }
 }

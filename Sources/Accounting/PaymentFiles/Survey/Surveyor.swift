@@ -67,7 +67,7 @@ struct Surveyor {
     if let reference = draft.reference, SpreadsheetIDs.isScientific(reference) {
       warn(
         .shortenedNumber,
-        "line \(line): a spreadsheet may have made \(reference.shown) of a long number.")
+        "line \(line): \(reference.shown) may be a long number that a spreadsheet has rounded.")
     }
     if draft.sender != previous?.sender { try noteName(draft.sender, line: line) }
     if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
@@ -110,8 +110,8 @@ struct Surveyor {
     guard let text = row.ignoredOffset else { return }
     warn(
       .offset,
-      "line \(row.line): \(text.shown) is booked on the day as it is written, whatever its offset."
-        + " 'syncpay import' converts times to the zone of the books.")
+      "line \(row.line): \(text.shown) is booked on the day as it is written, whatever its "
+        + "offset. 'syncpay import' converts times to the time zone of the books.")
   }
 
   private mutating func noteCurrency(_ payment: ReadPayment) {
@@ -135,8 +135,8 @@ struct Surveyor {
     let line = row.line
     warn(
       .apostrophe,
-      "line \(line): \(text.shown) is read with its apostrophe. If an export put that before a"
-        + " formula, say --guarded-text.")
+      "line \(line): \(text.shown) is read with its apostrophe. If an export put that "
+        + "before a formula, pass --guarded-text.")
   }
 
   private mutating func noteID(_ payment: ReadPayment) throws(FileFault) {
@@ -154,8 +154,9 @@ struct Surveyor {
     guard warningCounts[.fragileID] == nil, SpreadsheetIDs.isFragile(id) else { return }
     warn(
       .fragileID,
-      "line \(payment.line): a spreadsheet saves ids like \(id.shown) as other numbers or as dates,"
-        + " and their payments would then be made again. Do not save this file with one.")
+      "line \(payment.line): a spreadsheet saves ids like \(id.shown) as other numbers or "
+        + "as dates, and their payments would then be made again. Do not save this file with a "
+        + "spreadsheet.")
   }
 
   private static let asciiTwins: [Unicode.Scalar: Unicode.Scalar] = [
@@ -193,7 +194,7 @@ struct Surveyor {
       + " Unicode normalization, or in the kind of a space."
     // In an export, both spellings are existing accounts.
     guard !isExported else { return warn(.similarName, text) }
-    throw FileFault(text + " Write both alike, or say --allow-similar-names.")
+    throw FileFault(text + " Write both alike, or pass --allow-similar-names.")
   }
 
   private mutating func take(id found: Repeats.Repeat) throws(FileFault) {
@@ -201,7 +202,8 @@ struct Surveyor {
     guard found.isEqual else {
       throw FileFault(
         line: later.line,
-        "the id \(id) is that of another payment, in line \(found.firstLine). Give each its own.")
+        "the id \(id) is also used by another payment, in line \(found.firstLine). Give "
+          + "each payment its own id.")
     }
     survey.repeated.insert(later.row)
     survey.totals[later.currency]?.count -= 1
@@ -219,14 +221,14 @@ struct Surveyor {
       guard currencies.empty == nil, currencies.absent == nil else { return }
       throw FileFault(
         line: line,
-        "the currency is '\(code)', and --currency says \(given). Leave out --currency: every"
-          + " payment has its own.")
+        "the currency is '\(code)', and --currency says \(given). Omit --currency: every "
+          + "payment has its own.")
     }
     if let empty = currencies.empty {
       throw FileFault(
         line: empty,
-        "the currency is empty, and line \(line) has '\(code)'. Fill it in, or say with --currency"
-          + " what an empty one means.")
+        "the currency is empty, and line \(line) has '\(code)'. Fill it in, or pass "
+          + "--currency for rows without one.")
     }
     guard let absent = currencies.absent else { return }
     warn(

@@ -145,8 +145,8 @@ package struct AmountText {
     }
     guard symbol.isEmpty || CurrencySymbols.isSymbol(symbol, of: code) else {
       throw FileFault(
-        "the amount \(written.shown) has '\(symbol)', which is no symbol of its currency, \(code)."
-          + " Correct the amount, or name the currency (--currency).")
+        "the amount \(written.shown) has '\(symbol)', which is not a symbol of its "
+          + "currency, \(code). Correct the amount, or name the currency (--currency).")
     }
     guard let point = readings.point, let comma = readings.comma else {
       if let mark, mark != self.mark {
@@ -158,9 +158,9 @@ package struct AmountText {
     let isUsual = point.contains(DecimalMark.point.byte) && hasThree
     guard let mark = mark ?? (isUsual ? .point : nil) else {
       throw FileFault(
-        "the amount \(written.shown) is ambiguous: its mark may begin decimals, or a group of"
-          + " thousands. --decimal-mark point reads \(point.text) \(code), and --decimal-mark comma"
-          + " reads \(comma.text) \(code).")
+        "the amount \(written.shown) is ambiguous: its separator may mark decimals or "
+          + "thousands. --decimal-mark point reads \(point.text) \(code), and --decimal-mark "
+          + "comma reads \(comma.text) \(code).")
     }
     return Self.unambiguous(mark == .point ? point : comma, hasThree)
   }

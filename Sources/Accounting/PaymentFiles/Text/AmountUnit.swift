@@ -113,9 +113,10 @@ struct AmountUnit {
     else { return }
     let cure =
       scales.contains(symbol.lowercased())
-      ? "Write the amounts in \(code), under another name."
+      ? "Write the amounts in \(code), and rename the column."
       : "Name the currency with --currency, or rename the column."
     throw FileFault(
-      "the name of the amount has '\(symbol)', which is not its currency, \(code). \(cure)")
+      "the title of the amount column has '\(symbol)', which is not its currency, \(code). "
+        + "\(cure)")
   }
 }

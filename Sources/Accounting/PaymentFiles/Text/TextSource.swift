@@ -93,8 +93,8 @@ struct TextSource {
       if first < end, String(validating: piece[first..<end], as: UTF8.self) != nil {
         guard isDeclared else {
           throw FileFault(
-            "the file is UTF-8. Read as \(encoding), its names would be those of other accounts:"
-              + " leave out --encoding.")
+            "the file is UTF-8. Read as \(encoding), its account names would change: omit "
+              + "--encoding.")
         }
         (encoding, converter) = (SavedText.Encoding.utf8.rawValue, nil)
       }
@@ -144,7 +144,7 @@ struct TextSource {
       text += buffer[position..<end]
       position = end
       guard text.count <= Self.rowByteCountMax else {
-        throw FileFault(line: line, "it is too long: a line has at most 64 KiB.")
+        throw FileFault(line: line, "the line is too long: the limit is 64 KiB.")
       }
       if end < buffer.count { break }
     }

@@ -91,7 +91,8 @@ enum WrittenDate {
     let meant = Set(isWhole ? days(date) : []).sorted()
     guard let first = meant.first, (0...Day.last.number).contains(first) else {
       throw FileFault(
-        "the date \(text.shown) is no day from 1970 on with a clear year: write it like 2026-11-30."
+        "the date \(text.shown) is invalid, before 1970, or has an ambiguous year: write "
+          + "it like 2026-11-30."
       )
     }
     guard meant.count == 1 else {

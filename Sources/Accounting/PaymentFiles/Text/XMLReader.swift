@@ -100,7 +100,7 @@ package final class XMLReader {
     }
     guard isValid else {
       let reason = errorText(errorCode(parser)).map { String(cString: $0) } ?? "unknown error"
-      var fault = FileFault(line: line, "the XML is malformed or cut off: \(reason).")
+      var fault = FileFault(line: line, "the XML is malformed or truncated: \(reason).")
       // XML_ERROR_INVALID_TOKEN.
       fault.mayHaveOtherEncoding = errorCode(parser) == 4
       throw fault

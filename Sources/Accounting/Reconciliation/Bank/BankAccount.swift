@@ -71,8 +71,9 @@ package struct BankAccount {
         || present.isEmpty
     else {
       throw ReconciliationError(
-        "the statements are of \(listed(chosen.map(\.account))). Choose with --bank-account; repeat"
-          + " it if formats write one account in several ways.")
+        "the statements belong to \(listed(chosen.map(\.account))). Choose one with "
+          + "--bank-account, and repeat that option if the files write one account in several "
+          + "ways.")
     }
     chosen.removeAll {
       !wanted.isEmpty && $0.account.map { !wanted.contains(MatchText.plain($0)) } == true
@@ -92,9 +93,9 @@ package struct BankAccount {
   ) throws(ReconciliationError) {
     let series = StatementSeries(statements.map(\.compared))
     guard let first = from ?? series.days?.lowerBound, let last = through ?? series.days?.upperBound
-    else { throw ReconciliationError("the statements have no dates: give --from and --through.") }
+    else { throw ReconciliationError("the statements have no dates: pass --from and --through.") }
     guard first <= last else {
-      throw ReconciliationError("the period would be \(first) through \(last).")
+      throw ReconciliationError("the period would end before it starts: \(first) through \(last).")
     }
     (days, self.currency) = (first...last, currency)
     (problems, notes) = (series.problems, series.notes)
@@ -107,7 +108,7 @@ package struct BankAccount {
     if let stated = series.days, !statements.contains(where: { $0.format == .csv }) {
       for (start, end) in [(first, stated.lowerBound + -1), (stated.upperBound + 1, last)]
       where end >= start + StatementSeries.silentDayCountMax {
-        problems.append("No statement has \(start) to \(end).")
+        problems.append("No statement covers \(start) to \(end).")
       }
     }
     (opening, closing) = (try units(series.opening), try units(series.closing))
@@ -154,7 +155,8 @@ package struct BankAccount {
     guard let amount else { return nil }
     guard let units = amount.minorUnits(decimals: currency.exponent) else {
       throw ReconciliationError(
-        "a statement has \(amount.text(in: currency.code)), which is no amount in \(currency.code)."
+        "a statement has \(amount.text(in: currency.code)), which is not an amount in "
+          + "\(currency.code)."
       )
     }
     return units

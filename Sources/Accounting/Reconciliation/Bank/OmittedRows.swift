@@ -44,7 +44,7 @@ extension Omission {
     case .pending: "Entries that are pending at the bank"
     case .investment: "Investment transactions"
     case .noAmount: "Rows without an amount"
-    case .stated: "Rows that you have said to skip"
+    case .stated: "Rows that you chose to skip"
     case .otherAccount: "Entries of other accounts or currencies"
     case .otherPeriod: "Entries outside the period"
     case .repeated: "Further copies of entries"

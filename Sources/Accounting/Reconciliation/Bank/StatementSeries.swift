@@ -102,8 +102,8 @@ package struct StatementSeries {
         return true
       }
       problems.append(
-        "\(one.place): this statement is given twice, also as \(statements[first].place)."
-          + " It counts once."
+        "\(one.place): this statement is specified twice, also as "
+          + "\(statements[first].place). It counts once."
       )
       omitted[.repeated, default: 0] += one.entries.count(where: \.isBooked)
       return false
@@ -285,7 +285,7 @@ package struct StatementSeries {
     }
     let step = last.number.flatMap { earlier in next.number.map { $0 - earlier } } ?? 0
     guard step != 1 else { return }
-    let sentence = "There is a gap \(between): no statement has \(end + 1) to \(from + -1)."
+    let sentence = "There is a gap \(between): no statement covers \(end + 1) to \(from + -1)."
     if step > 1 || from > end + 28 { problems.append(sentence) } else { notes.append(sentence) }
   }
 }

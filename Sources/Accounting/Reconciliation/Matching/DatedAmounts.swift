@@ -75,7 +75,8 @@ struct DatedAmounts {
       .first { range.contains(abs($0.amount)) }
   }
 
-  /// Several amounts of one day that add up to this one: all of them, or some among few.
+  /// Returns unmatched amounts of one day that add up to `whole`. It tries all of that day's
+  /// amounts together, and then their subsets if there are only a few.
   func parts(of whole: Dated, within reach: Int) -> [Dated]? {
     for day in days(around: whole.day, reach) {
       guard let (all, sum) = sides[Side(day: day, isDebit: whole.amount < 0)], all.count > 1,

@@ -24,13 +24,13 @@ struct Decisions {
       let isElsewhere = day.map { !matcher.days.contains($0) } ?? false
       guard item != nil || isElsewhere || row.bankID.isEmpty else {
         problems.append(
-          "The decided match in line \(row.line) names no entry at the bank: \(row.bankID).")
+          "The manual match in line \(row.line) names no entry at the bank: \(row.bankID).")
         continue
       }
       guard item == nil || !entries.isEmpty || row.ledgerID.isEmpty else {
         problems.append(
-          "The decided match in line \(row.line) names no entry of the account near the"
-            + " period: \(row.ledgerID)."
+          "The manual match in line \(row.line) names no entry of the account near the "
+            + "period: \(row.ledgerID)."
         )
         continue
       }

@@ -13,9 +13,9 @@ extension Reconciliation {
     let open = items.count { !$0.isExplained }
     let state =
       isExplained
-      ? "All is explained."
+      ? "Everything is reconciled."
       : open == 0
-        ? "Not all is explained."
+        ? "Not everything is reconciled."
         : "\(ReportText.count(open, "item")) \(open == 1 ? "is" : "are") open."
     return "\(state) Of the bank's \(ReportText.grouped(bank.items.count))"
       + " \(bank.items.count == 1 ? "entry" : "entries"), \(ReportText.grouped(matched))"
@@ -24,8 +24,8 @@ extension Reconciliation {
 
   var hints: [String] {
     let earlier =
-      "The balances differed by \(money(remainder.earlier)) before the period. Give the earlier"
-      + " statements too, or book the opening balance."
+      "The balances differed by \(money(remainder.earlier)) before the period. Specify the "
+      + "earlier statements too, or book the opening balance."
     return bank.closing == nil
       ? ["The statements have no balances, so only their entries are compared."]
       : remainder.earlier == 0 ? [] : [earlier]
@@ -43,7 +43,7 @@ extension Reconciliation {
       "Amounts have the bank's sign: a credit is positive."
       + (mirror.sign == .mirror
         ? " In the ledger, money at the bank is a negative balance of \(mirror.name)."
-        : " So it is in \(mirror.name).")
+        : " The same applies to \(mirror.name).")
     return StatementPage(
       title: "Reconciliation of \(mirror.name) in \(bank.currency.code),"
         + " \(bank.days.lowerBound) through \(bank.days.upperBound)",
@@ -56,7 +56,7 @@ extension Reconciliation {
     let rows: [[String]] = withheld.prefix(Self.rowCountMax.open).map {
       ["\($0.date)", $0.id, money($0.amount), $0.why]
     }
-    let more: String = rows.count < withheld.count ? " (JSON has all)" : ""
+    let more: String = rows.count < withheld.count ? " (the JSON output lists all)" : ""
     return [
       .init(
         heading: "Withheld from the proposal\(more):", titles: [">date", "id", ">amount", "why"],
@@ -117,7 +117,8 @@ extension Reconciliation {
       rows.contains { !$0[column].isEmpty }
     }
     let rest =
-      "… and \(ReportText.grouped(count - rows.count)) more entries: CSV and JSON have all."
+      "… and \(ReportText.grouped(count - rows.count)) more entries, which the CSV and "
+      + "JSON outputs list."
     return [
       .init(
         heading: status.title + ":", titles: shown.map { titles[$0] },

@@ -76,7 +76,7 @@ struct Withholding {
     if result.isSignDoubtful {
       general = "the sign of the account is in doubt"
     } else if bank.isContradictory || bank.areInConflict && !isBridged {
-      general = "the statements contradict their own balances or totals"
+      general = "the statements conflict with their own balances or totals"
     }
   }
 

@@ -23,8 +23,8 @@ package enum CommittedRule: String, Hashable, Sendable {
     case .laterBatch: "according to the header of a later batch"
     case .hardState: "according to a node's hard state"
     case .checkpoint: "according to a signed checkpoint"
-    case .majority: "a majority of the voters holds it, and none of them knows a later term"
-    case .everyWinner: "every log that can win an election holds it"
+    case .majority: "a majority of the voters stores it, and none of them knows a later term"
+    case .everyWinner: "every node that could become the leader stores it"
     }
   }
 }
@@ -83,7 +83,7 @@ package enum MajorityShortfall: Hashable, Sendable {
   /// The reason, as a clause.
   package var sentence: String {
     switch self {
-    case .configurationUnknown: "the log does not name the voters up to there"
+    case .configurationUnknown: "the log does not name the voters of that batch"
     case .beginningNotRead: "the beginning of the log, which names the voters, was not read"
     case .hardStateMissing(let label):
       "\(label) has no hard state, so it is not known which node this copy is from"
@@ -91,7 +91,8 @@ package enum MajorityShortfall: Hashable, Sendable {
       "the hard state of \(label) cannot be read, so it is not known which node this copy is from"
     case .strangers(let labels):
       "the log names no member for the directory \(labels.joined(separator: ", "))"
-    case .heldByTooFew(let held, let voters): "it is held by \(held) of \(voters) voters"
+    case .heldByTooFew(let held, let voters):
+      "it is stored on only \(held) of \(voters) voters, so it may not be committed"
     case .laterTermKnown(let label, let known, let batch):
       "\(label), which holds it, knows a later term (\(known.rawValue) > \(batch.rawValue))"
     case .holderSuspect(let label):
@@ -134,7 +135,7 @@ package enum ElectionShortfall: Hashable, Sendable {
     case .running(let label): "\(label) was in use while it was read"
     case .unclear(let label): "it is not certain which batches \(label) will hold after its repair"
     case .nobodyCanWin: "too few nodes may vote to elect a leader"
-    case .winnerWithout: "a node without it can still be elected"
+    case .winnerWithout: "a node that lacks it could still become the leader and replace it"
     }
   }
 }
@@ -149,6 +150,7 @@ package struct PendingReason: Hashable, Sendable {
   /// Both reasons, as a clause.
   package var sentence: String {
     guard let election else { return majority.sentence }
+    if case .heldByTooFew = majority, election == .winnerWithout { return majority.sentence }
     if case .votersMissing(let given, let voters) = election {
       switch majority {
       case .hardStateMissing, .hardStateUnreadable:

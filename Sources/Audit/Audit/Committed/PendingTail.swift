@@ -38,7 +38,7 @@ package struct PendingTail: Hashable, Sendable {
     }
     return "Pending: \(what) (\(payments)) after index \(firstIndex.previous.rawValue) "
       + (batchCount == 1 ? "is" : "are") + " not proven committed, and "
-      + (isShown ? "included here" : "left out") + (reason.map { ": \($0.sentence)." } ?? ".")
+      + (isShown ? "included here" : "omitted") + (reason.map { ": \($0.sentence)." } ?? ".")
   }
 }
 

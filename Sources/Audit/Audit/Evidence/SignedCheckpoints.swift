@@ -362,8 +362,8 @@ extension EvidenceError {
     case .unreadable: "it cannot be read as text"
     case .malformedSuccession: "it is not a file of signed membership changes"
     case .outOfDate:
-      "the trust policy is out of date: the members have changed since, and no signed changes lead "
-        + "to the new ones"
+      "the trust policy is out of date: the members have changed since, and no signed "
+        + "membership changes connect it to the new ones"
     case .newerVersion(let reason): OtherVersion.newer(place: "it", reason: reason).sentence
     case .superseded:
       "its signers had been replaced by an earlier signed membership change"

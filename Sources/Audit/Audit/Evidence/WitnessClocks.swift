@@ -123,15 +123,16 @@ extension WitnessClocks.Witness: JSONObject {
   package var sentence: String {
     let limits: String =
       "allowing \(ReportText.duration(allowance)) for the witness's clock."
-      + (isVerified ? "" : " Its signature was not checked, because no trust policy has its key.")
+      + (isVerified
+        ? "" : " Its signature was not checked, because no trust policy contains its key.")
     guard let worst else {
-      return "No stamp up to event \(through.rawValue) is later than the cosignature of the "
+      return "No timestamp up to event \(through.rawValue) is later than the cosignature of the "
         + "witness \(name), \(limits)"
     }
-    return "The witness \(name) cosigned \(ReportText.count(lateCount, "event")) before the time "
-      + "of their stamps: the nodes' clocks were fast, or its own was slow. Node "
-      + "\(worst.node.rawValue)'s stamp of event \(worst.sequence.rawValue) is too late by at "
-      + "least \(ReportText.duration(worst.excess)), \(limits)"
+    return "The witness \(name) cosigned \(ReportText.count(lateCount, "event")) before the "
+      + "time of their timestamps: the nodes' clocks were fast, or its own was slow. Node "
+      + "\(worst.node.rawValue)'s timestamp of event \(worst.sequence.rawValue) is too late "
+      + "by at least \(ReportText.duration(worst.excess)), \(limits)"
   }
 
   package var json: JSONMembers {

@@ -33,8 +33,8 @@ package enum AccountAbsence: Hashable, Sendable {
       "Account \(name) has no postings up to \(moment); the first is event \(first.rawValue) at "
         + "\(TimeText.exact(time))."
     case .notRequested(let count):
-      "Account \(name) is in \(ReportText.count(count, "event")) of this log, none of which was "
-        + "requested."
+      "Account \(name) is in \(ReportText.count(count, "event")) of this log, but none of "
+        + "them matches the filters."
     }
   }
 }

@@ -73,8 +73,8 @@ struct AccountStatement {
       }
       if range.least != range.greatest {
         try writer.line(
-          "  including the payments astride: at least \(money(range.least)), at most "
-            + "\(money(range.greatest)) \(currency.code)")
+          "  including the payments that may be on either side of that time: at least "
+            + "\(money(range.least)), at most \(money(range.greatest)) \(currency.code)")
       }
       if range.undatable != PossibleChange() {
         try writer.line(
@@ -86,7 +86,7 @@ struct AccountStatement {
     if !sheet.rows.isEmpty { try writer.line("\(ReportText.count(count, "posting")).") }
     if hasDates {
       try writer.line(
-        "Some entries have value dates. 'syncpay-audit statement --dates value' goes by them.")
+        "Some entries have value dates. 'syncpay-audit statement --dates value' uses them.")
     }
     for line in sheet.statement.lines { try writer.line(line) }
     let renderer = TextRenderer(writer)
@@ -119,7 +119,7 @@ private struct Posting {
   private var remark: String? {
     switch certainty {
     case .certain, .after: nil
-    case .astride: "ASTRIDE the requested time: not in the balance"
+    case .astride: "MAY BE BEFORE OR AFTER the requested time: not in the balance"
     case .undatable: "TIME UNKNOWN: not in the balance"
     }
   }

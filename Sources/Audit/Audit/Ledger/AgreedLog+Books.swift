@@ -40,8 +40,8 @@ extension AgreedLog {
     return calendar
   }
 
-  /// Returns the trial balance of the certainly committed log. `through`: nil for the day of its
-  /// end. Returns nil if the currency does not exist.
+  /// Returns the trial balance of the certainly committed log. If `through` is nil, it ends on the
+  /// log's last day. Returns nil if the currency does not exist.
   package func trialBalance(
     from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
   ) throws(AuditError) -> TrialBalance? {

@@ -192,13 +192,15 @@ extension BalancesAtTime {
     let text = TimeText.exact(time)
     let sections = [
       astride.section(
-        "\(ReportText.count(astride.count, "payment")) astride \(text): each was made either "
-          + "before or after it, and those of one operation together. The balances exclude them; "
-          + "least and greatest take all of them into account."
+        "\(ReportText.count(astride.count, "payment")) too close to \(text): given the "
+          + "clocks' error bounds, each may have been made before or after that time. The "
+          + "balances exclude them. The columns 'least' and 'greatest' show the lowest and "
+          + "highest possible balance."
       ),
       undatable.section(
-        "\(ReportText.count(undatable.count, "payment")) whose time no stamp proves, neither the "
-          + "payment's own nor its batch's. The balances, least and greatest exclude them."),
+        "\(ReportText.count(undatable.count, "payment")) of unknown time, because neither "
+          + "the payment nor its batch has a synchronized timestamp. The balances and the "
+          + "columns 'least' and 'greatest' exclude them."),
     ].compactMap { $0 }
     guard isByClusterTime else { return sections }
     return sections + [

@@ -86,18 +86,18 @@ enum LedgerPosition: Hashable, Sendable {
     case .beforeFirstEvent(nil):
       return "This is before the log's first event: no payment had been made."
     case .beforeFirstEvent(let first?):
-      return "This is before the log's first event, which was stamped no earlier than "
+      return "This is before the log's first event, which was timestamped no earlier than "
         + "\(text(first)). Earlier payments are not in these files."
     case .beforeFirstPayment(nil): return "The part of the log that was read contains no payment."
     case .beforeFirstPayment(let first?):
-      return "This is before the log's first payment, which was stamped no earlier than "
+      return "This is before the log's first payment, which was timestamped no earlier than "
         + "\(text(first))."
     case .afterLastEvent(let last):
       let part = isWhole ? "The log" : "The certainly committed part of the log"
       return "\(part) ends at \(text(last)). Later payments are not in "
         + "\(isWhole ? "these files" : "this report")."
     case .afterCommitted(let last):
-      return "The events after \(last.rawValue) are not certainly committed and were left out."
+      return "The events after \(last.rawValue) are not certainly committed and were omitted."
     }
   }
 }

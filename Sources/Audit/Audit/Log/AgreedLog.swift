@@ -192,8 +192,8 @@ package final class AgreedLog<Files: LogFileSystem> {
             + "(\(fault.sentence)): \(InvalidEnd.doubt).")
       } else {
         notes.append(
-          "\(survey.source.label): damaged (\(fault.sentence)); the batches from there on are read "
-            + "from the other nodes, if they have them.")
+          "\(survey.source.label): corrupted (\(fault.sentence)); the batches from there "
+            + "on are read from the other nodes, if they have them.")
       }
     }
     guard !survey.isEmpty else {
@@ -261,7 +261,7 @@ package final class AgreedLog<Files: LogFileSystem> {
         repairedCount += 1
         noteDamage(expected, at: index, readFrom: survey.source.label)
         let note =
-          "\(places[0]) is damaged at index \(index.rawValue); read from "
+          "\(places[0]) is corrupted at index \(index.rawValue); read from "
           + "\(survey.source.label) instead."
         if repairedCount == 1, !notes.contains(note) { notes.append(note) }
         return header

@@ -41,9 +41,9 @@ package enum BackupProblem: Error, Sendable {
   /// What went wrong and what to do about it.
   package var sentence: String {
     switch self {
-    case .taken(let path): "\(path) already exists and is not empty: give another directory."
+    case .taken(let path): "\(path) already exists and is not empty: specify another directory."
     case .notADirectory(let path):
-      "\(path) exists and is not a directory. It was not changed. Give another name."
+      "\(path) exists and is not a directory. It was not changed. Specify another name."
     case .unnamed: "the name of the directory is empty."
     case .notTheKey(let path, let number):
       "\(path) is not the private key of node \(number) (evidence/key in its data directory)."
@@ -56,13 +56,14 @@ package enum BackupProblem: Error, Sendable {
     case .newerVersion(let sentence): sentence
     case .notReached(let reason): "nothing is restored: \(reason)"
     case .reopens(let reason):
-      "nothing is restored: \(reason) Give a later --until, or --reopen-periods."
+      "nothing is restored: \(reason) Pass a later --until, or --reopen-periods."
     case .notAMember(let number, let members):
-      "the log names no member \(number), only \(members.map(String.init).joined(separator: ", "))."
-        + " To add a node with a new number to the running cluster, give --join."
+      "the log names no member \(number), only "
+        + "\(members.map(String.init).joined(separator: ", ")). To add a node with a new "
+        + "number to the running cluster, pass --join."
     case .numberTaken(let highest):
-      "nothing is restored: the log has had members up to \(highest). Give --join a higher"
-        + " --number."
+      "nothing is restored: the log has had members up to \(highest). With --join, pass a "
+        + "higher --number."
     case .unreachable(let sentence): sentence
     case .sandbox:
       "nothing is restored: this is the backup of a sandbox, which can never become a production"

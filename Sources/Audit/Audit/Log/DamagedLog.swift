@@ -14,7 +14,7 @@ struct DamagedLog: Hashable, Sendable {
 
   /// The damage and what was read instead, for a report.
   var sentence: String {
-    "\(label): damaged at batch \(index.rawValue) (\(place)), "
+    "\(label): corrupted at batch \(index.rawValue) (\(place)), "
       + (donor.map { "read from \($0)." } ?? "which no other given directory has.")
   }
 }

@@ -149,7 +149,7 @@ package struct LogSurvey: Sendable {
       return
     }
     guard let segment = opened else {
-      return note(id, 0, "the file header is not whole", isTorn: true, isCut: true)
+      return note(id, 0, "the file header is incomplete", isTorn: true, isCut: true)
     }
     if let own = cluster, segment.header.clusterID != own {
       foreignFiles.append((path(segment.id), segment.header.clusterID))

@@ -134,7 +134,7 @@ extension Provenance {
         input.indexes.map { "index \($0.lowerBound.rawValue) to \($0.upperBound.rawValue)" },
         input.chainHash.map { "chain hash \($0.hexadecimal)" },
         input.damagedFrom.map {
-          "damaged at index \($0.rawValue)"
+          "corrupted at index \($0.rawValue)"
             + ($0 > LogIndex(1) ? ", intact up to index \($0.previous.rawValue)" : "")
         },
         input.fileHash.map { "SHA-256 \($0.hexadecimal)" },

@@ -29,7 +29,7 @@ package struct ConvertedReplay<Files: LogFileSystem>: ~Copyable {
   }
 
   /// Prepares the replay of the log in `directory`, up to the last of the `wanted` batches.
-  /// `heldCount`: number of payments that stay in memory; nil: as many as fit.
+  /// `heldCount` payments stay in memory, or as many as fit if it is nil.
   package init(
     _ directory: String, wanted: Set<LogIndex>, in files: Files, holding heldCount: Int? = nil
   ) {

@@ -34,7 +34,9 @@ package struct OriginalEvidence {
     }
     guard let bytes else { return }
     hardState = FormatOneHardState(file: bytes)
-    if hardState == nil { throw .evidence("\(path): it has no valid copy of the node's votes") }
+    if hardState == nil {
+      throw .evidence("\(path): the file has no valid copy of the node's votes")
+    }
   }
 
   /// Returns what the checkpoints state about `log`. Throws if the log ends before a batch that

@@ -122,7 +122,8 @@ struct OriginalsCheck: Sendable {
     return LogFault(
       path: path, offset: 0, index: index,
       reason: isCut
-        ? "\(log.directory) ends before the committed batch \(index.rawValue) of the originals"
+        ? "\(log.directory) ends before batch \(index.rawValue), which is committed in the "
+          + "original files"
         : "batch \(index.rawValue) of \(log.directory) is not the conversion of this original",
       isCut: isCut)
   }

@@ -34,12 +34,12 @@ package enum UpgradeError: Error, Sendable {
     case .backup(let problem): problem.sentence
     case .inUse(let path):
       "\(path) is in use by a node or by another upgrade: stop all nodes of the cluster first."
-    case .partOf(let path, let whole): "\(path) is a part of \(whole): give that directory."
+    case .partOf(let path, let whole): "\(path) is a part of \(whole): specify that directory."
     case .withoutStart(let path):
-      "\(path) does not begin with the first batch of its log. Give the data directory of the "
-        + "node: its archived segments are converted with it."
+      "\(path) does not begin with the first batch of its log. Specify the data directory "
+        + "of the node: its archived segments are converted with it."
     case .originalsExist(let path):
-      "\(path) exists already, and the originals would be kept there: move it away."
+      "\(path) already exists, and the originals would be kept there: move it away."
     case .otherFileSystem(let path):
       "\(path) is on another file system than the rest of the directory. Copy the whole directory "
         + "to one file system, convert the copy, and copy it back."
@@ -48,9 +48,9 @@ package enum UpgradeError: Error, Sendable {
         + "they are read-only, convert a copy: `cp -RL \(OtherVersion.shellWord(path)) COPY && "
         + "chmod -R u+w COPY && syncpay upgrade COPY`."
     case .reopened(let path):
-      "\(path) has a hard state again, although an interrupted conversion had begun to move its "
-        + "files. Move the files of \(UpgradeLayout.ready)/\(UpgradeLayout.originals) that are "
-        + "missing in \(path) back, remove \(UpgradeLayout.ready), and convert again."
+      "\(path) has a new hard state file, although an interrupted conversion had begun to "
+        + "move its files. Move the files of \(UpgradeLayout.ready)/\(UpgradeLayout.originals) "
+        + "that are missing in \(path) back, remove \(UpgradeLayout.ready), and convert again."
     case .audit(let error): error.description
     }
   }

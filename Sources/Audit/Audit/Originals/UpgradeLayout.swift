@@ -47,7 +47,7 @@ package struct ArchiveLink {
   package let target: String
   private let log: String
 
-  /// Creates the link `name` in the directory `log`. Returns nil if that is a file.
+  /// Reads the link `name` in the directory `log`. Returns nil if that is a file.
   package init?(_ name: String, in log: String, _ files: some LogFileSystem) throws(FileError) {
     guard SegmentID(fileName: name) != nil, let target = try files.linkTarget("\(log)/\(name)")
     else { return nil }

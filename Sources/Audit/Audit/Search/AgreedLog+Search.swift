@@ -76,9 +76,9 @@ extension AgreedLog {
     return Array(found.prefix(limit))
   }
 
-  /// Replays the log up to the last of some events, and gives them their outcomes and steps.
-  /// The record of an expiry names no account, so only a replay finds those of `account`. They are
-  /// appended. `isCut`: no events after the given ones are wanted.
+  /// Replays the log up to the last of some events, and gives them their outcomes and steps. The
+  /// record of an expiry names no account, so only a replay finds those of `account`. They are
+  /// appended. With `isCut`, no events after the given ones are wanted.
   func replayed(_ given: [FoundEvent], addingExpiriesOf account: [UInt8]?, isCut: Bool)
     throws(AuditError) -> [FoundEvent]
   {
@@ -111,7 +111,7 @@ extension AgreedLog {
 
 extension SegmentSearch {
   /// Returns the account that was searched, if expiries of its holds may belong among the found
-  /// events. `lacksOlder`: the search has not reached its earliest operations.
+  /// events. `lacksOlder` means that the search has not reached its earliest operations.
   func accountWithExpiries(_ subject: SearchSubject, _ found: [FoundEvent], lacksOlder: Bool)
     -> [UInt8]?
   {

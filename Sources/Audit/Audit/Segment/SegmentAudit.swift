@@ -94,7 +94,11 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
   private mutating func begin(_ segment: ScannedSegment) -> SegmentClaims? {
     let isFirst = id.firstIndex <= LogIndex(1)
     guard isFirst || request.claimsPath != nil else {
-      summary.claimsProblem = (.unreadable, "it has no claims; verify --write-claims makes them")
+      summary.claimsProblem = (
+        .unreadable,
+        "it has no claims (the ledger state that it needs); create them with verify "
+          + "--write-claims"
+      )
       return nil
     }
     do {
@@ -104,7 +108,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
           segment, from: claims, directory: directory, marking: request.marking,
           seed: files.hashSeed, listsEntries: tables[.operations] != nil || tables[.entries] != nil)
       else {
-        summary.claimsProblem = (.falseClaims, "its claims are of another place in the log")
+        summary.claimsProblem = (.falseClaims, "its claims belong to another position in the log")
         return nil
       }
       summary.opening = check.state.head
@@ -113,7 +117,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     } catch let error as FileError {
       summary.claimsProblem = (.unreadable, AuditError.file(error).description)
     } catch {
-      summary.claimsProblem = (.falseClaims, "its claims are damaged, or contradict themselves")
+      summary.claimsProblem = (.falseClaims, "its claims are corrupted or inconsistent")
     }
     return nil
   }

@@ -36,7 +36,9 @@ struct SegmentFindings {
       return (claimsProblem.status, "the segment was not replayed: \(claimsProblem.clause)")
     }
     guard let contradiction else { return (.intact, nil) }
-    return (.falseClaims, "\(contradiction.sentence). The claims are false, or else the footer")
+    return (
+      .falseClaims, "\(contradiction.sentence). Either the segment's claims or its footer are wrong"
+    )
   }
 
   func json(of id: SegmentID) -> JSONMembers {

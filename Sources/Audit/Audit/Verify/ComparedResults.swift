@@ -74,8 +74,8 @@ final class ComparedResults: DerivedFileStorage {
       guard state.open.take()?.differs == true, state.fault == nil else { return }
       state.fault = LogFault(
         path: path(range), offset: 0, index: .zero,
-        reason: "these results differ from a replay of the log. The log is not affected: remove the"
-          + " file and restart the node, which makes it anew")
+        reason: "these results differ from a replay of the log. The log is not affected: remove "
+          + "the file and restart the node, which rebuilds it")
     }
   }
 

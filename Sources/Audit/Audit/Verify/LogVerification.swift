@@ -210,8 +210,8 @@ package struct LogVerification: Sendable {
       .run(CheckedParts(ids, after: self, scanner, marking: marking, meter))
     guard let unproven, !isStopped else { return }
     otherNotes.append(
-      "\(unproven): these claims could not be proven, so the log was replayed without them. That "
-        + "says nothing against the log. 'verify --write-claims' makes them again.")
+      "\(unproven): these claims could not be proven, so the log was replayed without "
+        + "them. The log itself is not affected. 'verify --write-claims' creates them again.")
   }
 
   /// Adds all segments of a log. If they do not form an intact one, adds nothing and returns false.

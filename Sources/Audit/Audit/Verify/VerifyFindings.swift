@@ -14,7 +14,7 @@ extension VerifyReport {
     }
     clauses += unreached.map { "all logs end before the batch that \($0.path) covers" }
     clauses += equivocations.map(\.sentence)
-    clauses += checkpoints.damaged.map { "damaged evidence: \($0)" }
+    clauses += checkpoints.damaged.map { "corrupted evidence: \($0)" }
     if let rest = faultless(besides: names.union(forks.flatMap { [$0.label, $0.reference] })) {
       clauses.append(rest)
     }
@@ -30,7 +30,7 @@ extension VerifyReport {
     let isJournal = fault == node.journal?.fault
     let name = isJournal ? "the journal of \(node.label)" : node.label
     guard let log = isJournal ? node.journal : node.log, !fault.isCut else {
-      return "\(name) is cut: \(fault.reason)"
+      return "\(name) is truncated: \(fault.reason)"
     }
     // A damaged checkpoint says nothing about the log.
     guard fault.path.hasPrefix(log.directory) else { return "\(fault.path): \(fault.reason)" }
@@ -38,7 +38,7 @@ extension VerifyReport {
     guard log.isStopped || log.invalidEnd?.isAt(fault) == true else {
       return "\(name) was changed: \(fault.reason)"
     }
-    return "\(name) was changed or damaged in batch \(fault.index.rawValue)"
+    return "\(name) was changed or corrupted in batch \(fault.index.rawValue)"
       + (log.isStopped ? ", and not checked after it" : "")
   }
 

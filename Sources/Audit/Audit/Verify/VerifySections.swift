@@ -68,8 +68,7 @@ extension VerifyReport: Report {
     }
     if let log = node.log, let day = log.closedThrough, log.fault == nil {
       lines.append(
-        "\(log.directory): closed through \(day);"
-          + " no operation after a closing is dated into its days"
+        "\(log.directory): closed through \(day); no later operation is dated in a closed period"
       )
     }
     if let fault = node.originals?.fault { lines.append(line(fault, fault.sentence)) }
@@ -91,7 +90,7 @@ extension VerifyReport: Report {
           + (newest.signers.isEmpty ? "" : ", signed by \(newest.signers.joined(separator: ", "))"))
     }
     lines += checkpoints.problems.map { "could not read: \($0)" }
-    lines += checkpoints.damaged.map { "FAULT: damaged evidence: \($0)" }
+    lines += checkpoints.damaged.map { "FAULT: corrupted evidence: \($0)" }
     lines += unreached.map { "CUT: all logs end before the batch that \($0.path) covers" }
     lines += witnesses.map { ($0.lateCount > 0 ? "warning: " : "note: ") + $0.sentence }
     lines += signatureNotes.map { "note: \($0)" }

@@ -143,19 +143,20 @@ extension VerifyReport {
         + (covering == nil
           ? "no checkpoint that the policy trusts covers them"
             + (uncovered.contains(where: checkpoints.awaitsWitness)
-              ? ": give one that a required witness has cosigned with --checkpoint" : "")
+              ? ": specify one that a required witness has cosigned with --checkpoint" : "")
           : "the checkpoints after batch \(covering?.checkpoint.index.rawValue ?? 0) have too few "
             + "signatures that the policy trusts") + "\(ends)."
     case .signaturesNotChecked:
       return checkpoints.policy == nil
-        ? "Hashes are consistent\(agreement)\(ends); signatures were not checked: give a trust "
-          + "policy with --policy."
+        ? "Hashes are consistent\(agreement)\(ends); signatures were not checked: specify "
+          + "a trust policy with --policy."
         : "Hashes are consistent\(agreement)\(ends); signatures were not checked: no checkpoint "
           + "that the policy beside the logs trusts covers them."
     case .keysNotGiven:
       return
-        "Consistent\(agreement)\(coverage ?? "")\(ends). The keys were found beside the logs, "
-        + "where others could replace them: give your own trust policy with --policy."
+        "Consistent\(agreement)\(coverage ?? "")\(ends). The keys were found beside the "
+        + "logs, where others could replace them: specify your own trust policy with "
+        + "--policy."
     case .intact:
       return "Intact\(agreement)\(coverage ?? "")\(ends)."
     }
@@ -186,7 +187,7 @@ extension VerifyReport {
     }
     return isPolicyForeign
       ? "The trust policy\(checkpoints.policyFoundAt.map { " in \($0)" } ?? "") is for another log."
-      : "A checkpoint belongs to another log: give checkpoints of this cluster."
+      : "A checkpoint belongs to another log: specify checkpoints of this cluster."
   }
 
   /// How far the logs are signed, and by whom; nil if no trusted checkpoint covers them.

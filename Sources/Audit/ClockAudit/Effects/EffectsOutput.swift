@@ -93,12 +93,12 @@ extension OrderEffects {
     let changes: [ChangedOperation.Change] = ChangedOperation.Change.allCases
     var sentences: [String] = [
       "The ledger's rules are applied again to the operations in order of \(order.rawValue) time"
-        + (doses.isEmpty ? "." : ", plus a share of the supposed error.")
+        + (doses.isEmpty ? "." : ", plus a fraction of the simulated error.")
     ]
     if case let (log, other) = operations.expiryCounts, log + other > 0 {
       sentences.append(
-        "Expiries are made again by the leader's corrected time: \(ReportText.grouped(other)) in "
-          + "that order, \(ReportText.grouped(log)) in the log.")
+        "Expiries are recomputed from the leader's corrected time: "
+          + "\(ReportText.grouped(other)) in that order, \(ReportText.grouped(log)) in the log.")
     }
     let columns: [(String, TextTable.Alignment)] =
       (["share of it", "reordered"] + changes.map(\.title) + ["other final balance"])

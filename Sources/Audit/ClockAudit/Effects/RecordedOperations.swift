@@ -144,9 +144,9 @@ struct RecordedOperations: Sendable {
   /// Applies the operations to the ledger before them, in the order of these indexes. Each batch
   /// keeps its timestamp and its changes of rules.
   ///
-  /// The log's expiries do not fit another order, in which other holds are open. So they are made
-  /// again before each batch, as a leader would. Where the log's leader was late, this one is too:
-  /// the log's own order must give the log's results.
+  /// The log's expiries do not fit another order, in which other holds are open. So they are
+  /// rebuilt before each batch, as a leader would. Where the log's leader was late, this one is
+  /// too: the log's own order must give the log's results.
   func apply(
     inOrder order: [Int], batchEnds: [Int], from opening: OpeningLedger,
     to results: inout ReplayResults

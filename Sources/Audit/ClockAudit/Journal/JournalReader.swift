@@ -73,7 +73,7 @@ final class JournalReader<Files: LogFileSystem> {
       next = next.next
       return true
     } catch {
-      let reason = error.status == .newerVersion ? "a newer version wrote it" : "it is damaged"
+      let reason = error.status == .newerVersion ? "a newer version wrote it" : "it is corrupted"
       damage = "what follows batch \(next.previous.rawValue) of \(directory): \(reason)"
       notes.append(
         "\(directory): the journal after batch \(next.previous.rawValue) is ignored: \(error)")

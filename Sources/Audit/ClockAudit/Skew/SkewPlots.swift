@@ -113,7 +113,7 @@ struct SkewPlots {
           ] : [])
     }
     return LinePlot(
-      "Error bound of each node's stamps", time, PlotAxis("microseconds", .logarithmic),
+      "Error bound of each node's timestamps", time, PlotAxis("microseconds", .logarithmic),
       marks: marks, series.nested)
   }
 
@@ -135,7 +135,8 @@ struct SkewPlots {
     }
     guard !series.isEmpty else { return nil }
     return LinePlot(
-      "What messages allow the corrected clocks to be apart", time, PlotAxis("microseconds"),
+      "Possible difference between the corrected clocks, according to their messages", time,
+      PlotAxis("microseconds"),
       note: "A message is sent before it is received, so each difference lies inside its band.",
       marks: marks, series)
   }
@@ -165,7 +166,8 @@ struct SkewPlots {
     // Time orders all payments: there is nothing to show.
     guard report.overlaps.contains(where: { $0.count > 0 }) else { return nil }
     return LinePlot(
-      "\(subject.title) that time cannot order", time, PlotAxis(subject.plural), includesZero: true,
+      "\(subject.title) whose order the timestamps cannot determine", time,
+      PlotAxis(subject.plural), includesZero: true,
       note: "For each \(subject.rawValue), the number of others whose times are the same within "
         + "the error bounds.", marks: marks,
       [
@@ -199,8 +201,8 @@ struct SkewPlots {
     return LinePlot(
       "When \(shown.count) \(subject.plural) were made", PlotAxis("microseconds"),
       PlotAxis(subject.rawValue), size: (880, 420),
-      note: "The stamp (dot) and its error bound (line), where most \(subject.plural) overlap. "
-        + "Times are after the first of them.", series)
+      note: "The timestamp (dot) and its error bound (line), where most \(subject.plural) "
+        + "overlap. Times are after the first of them.", series)
   }
 
   private var dosePlots: [LinePlot] {

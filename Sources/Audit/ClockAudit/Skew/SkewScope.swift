@@ -16,8 +16,8 @@ struct SkewScope: Sendable {
   let last: LogIndex
   /// The voters before the first batch.
   var voters: [NodeID] = []
-  /// The corrected times at which equal parts of the scope's time begin; not empty. Earlier
-  /// timestamps belong to the first part.
+  /// The analysed period is split into equal intervals, and these are their starts in corrected
+  /// time. There is at least one. Earlier timestamps count toward the first interval.
   var partStarts: [Int64] = [0]
 
   var journalPeriod: Range<Int64>? {

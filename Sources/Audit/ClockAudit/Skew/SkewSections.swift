@@ -153,13 +153,13 @@ extension SkewReport {
   private func boundSection(_ bounds: PaymentBounds) -> ReportSection {
     let rest =
       answerCount == 0
-      ? "The journals contain no answers of time servers: narrowed by the stamps alone."
-      : "Narrowed by the stamps and \(ReportText.count(answerCount, "answer")) of time servers in "
-        + "the journals, from before and after."
+      ? "The journals contain no responses of time servers: narrowed by the timestamps alone."
+      : "Narrowed by the timestamps and \(ReportText.count(answerCount, "answer")) of time "
+        + "servers in the journals, from before and after."
     return ReportSection(
       "Bounds of \(subject.plural)", [rest],
       [("", .left), ("least", .right), ("median", .right), ("greatest", .right)],
-      [("as stamped", bounds.stamped), ("narrowed in retrospect", bounds.tightened)].map {
+      [("as timestamped", bounds.stamped), ("narrowed in retrospect", bounds.tightened)].map {
         [
           .text($0.0), .bound($0.1.min), .bound($0.1.median), .bound($0.1.max),
         ]
@@ -168,7 +168,7 @@ extension SkewReport {
 
   private var syncSection: ReportSection {
     ReportSection(
-      "Synchronization according to the stamps",
+      "Synchronization according to the timestamps",
       syncLog.gaps.map { gap in
         let end =
           gap.end.map { "until \(TimeText.text(nanoseconds: $0, decimals: 3))" } ?? "to the end"
@@ -262,7 +262,7 @@ extension CausalityReport {
         + ReportText.bound(range.upperBound, signed: true)
     }
     return ReportSection(
-      "Clocks by cause and effect alone", sentences,
+      "Clock differences according to the order of messages", sentences,
       [
         ("nodes", .left), ("messages", .right), ("back", .right), ("raw clocks apart", .right),
         ("corrected apart", .right), ("raw out of order", .right), ("corrected", .right),
@@ -285,9 +285,9 @@ extension CausalityReport {
     var lines = [
       journals.isEmpty
         ? "No journal was read: the arrival times of batches at the followers are unknown."
-        : "Derived from the journals of \(ReportText.count(journals.count, "node")): a message is "
-          + "always sent before it is received. The distances are second clock − first, assumed "
-          + "constant within each part of the time."
+        : "Derived from the journals of \(ReportText.count(journals.count, "node")): a "
+          + "message is always sent before it is received. Each difference is the second "
+          + "clock minus the first, and is assumed to be constant within each interval."
     ]
     for node in rawOutliers {
       lines.append(
@@ -312,8 +312,9 @@ extension CausalityReport {
     }
     if earlyCommitCount > 0 {
       lines.append(
-        "Of \(ReportText.grouped(commitCount)) batches \(ReportText.grouped(earlyCommitCount)) "
-          + "were committed by the leader's clock before a majority had them by theirs.")
+        "Of \(ReportText.grouped(commitCount)) batches, "
+          + "\(ReportText.grouped(earlyCommitCount)) have a commit time on the leader that is "
+          + "earlier than their arrival times on a majority.")
     }
     return lines
   }
@@ -331,8 +332,8 @@ extension ToleranceReport {
       "Tolerance \(tolerance.name) (\(ReportText.duration(tolerance.nanoseconds)))",
       [
         "\(ReportText.grouped(coveredCount)) of "
-          + "\(ReportText.count(paymentCount, subject.rawValue)) "
-          + "(\(percent(coveredCount))) certainly within the tolerance as stamped, "
+          + "\(ReportText.count(paymentCount, subject.rawValue)) (\(percent(coveredCount))) "
+          + "certainly within the tolerance by their timestamps, "
           + "\(ReportText.grouped(tightenedCount)) (\(percent(tightenedCount))) in retrospect."
       ],
       [

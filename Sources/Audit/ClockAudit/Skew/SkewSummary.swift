@@ -124,7 +124,8 @@ extension SkewReport {
       : "\(ReportText.grouped(count)) of \(countText) were concurrent with others, in flight or"
         + " within their bounds, so time orders them differently than the log. That is normal."
     let isKnown: Bool = wronglyMovedCount == 0 && clocks.allSatisfy(\.isComparable)
-    return normal + (isKnown ? " No clock that is shown to be wrong has moved any." : "")
+    return normal
+      + (isKnown ? " None of them was reordered by a clock that is known to be wrong." : "")
   }
 
   private static func text(_ time: Int64) -> String {

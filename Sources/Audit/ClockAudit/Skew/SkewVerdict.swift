@@ -217,12 +217,12 @@ extension WrongClock {
     case .systemClock:
       let other = reference == .external ? "true time" : "cluster time"
       return
-        "Node \(names[0])'s system clock was wrong by at least \(least) against \(other), by its "
-        + "stamps. The stamps are corrected for it."
+        "Node \(names[0])'s system clock was wrong by at least \(least) against \(other), "
+        + "according to its timestamps, which are corrected for that error."
     case .systemClockOutlier:
       return
-        "Node \(names[0])'s system clock differed by at least \(least) from the other nodes' "
-        + "clocks, by cause and effect."
+        "Node \(names[0])'s system clock differed by at least \(least) from the other "
+        + "nodes' clocks, according to the order of their messages."
     case .messages:
       if names.count == 1 {
         return
@@ -234,8 +234,8 @@ extension WrongClock {
         + "of the messages between the two exceed their bounds by at least \(least)."
     case .measurements:
       return
-        "Node \(names[0])'s bound is contradicted: the time servers' answers in its journal exceed "
-        + "it by at least \(least)."
+        "Node \(names[0])'s bound is contradicted: the time servers' responses in its "
+        + "journal exceed it by at least \(least)."
     }
   }
 }
@@ -264,8 +264,9 @@ extension SkewVerdict {
     var parts: [String] = []
     if earlyCommitCount > 0 {
       parts.append(
-        "\(ReportText.count(earlyCommitCount, "batch")) committed by the leader's clock before a "
-          + "majority had them by their own clocks: a bound is contradicted.")
+        "\(ReportText.count(earlyCommitCount, "batch")) committed, by the leader's clock, "
+          + "before a majority received them by their own clocks: an error bound is "
+          + "contradicted.")
     } else if contradictedPairCount > 0, !clocks.contains(where: \.reason.contradictsBound) {
       parts.append("A bound is contradicted by the order of messages and \(subject.plural).")
     }
@@ -273,7 +274,7 @@ extension SkewVerdict {
       parts.append(Self.noWrongClock)
     }
     if !isContradicted, !isNothingChecked {
-      parts.append("No stamp's bound is contradicted by what was checked.")
+      parts.append("No timestamp's error bound is contradicted by what was checked.")
     }
     return parts
   }
@@ -288,8 +289,8 @@ extension SkewVerdict {
     if !uncheckedNodes.isEmpty {
       let names = uncheckedNodes.map { String($0.rawValue) }.joined(separator: ", ")
       parts.append(
-        "Not checked: the clock\(uncheckedNodes.count == 1 ? "" : "s") of node \(names), no stamp "
-          + "of which was synchronized.")
+        "Not checked: the clock\(uncheckedNodes.count == 1 ? "" : "s") of node \(names), "
+          + "which wrote no synchronized timestamp.")
     }
     parts += unreadJournals.map { "Not checked: \($0)." }
     if let last = effectsStoppedAfter {
@@ -301,7 +302,7 @@ extension SkewVerdict {
       parts.append("Not checked against the nodes' journals: none was read.")
     } else if answerCount == 0 {
       let why = unreadJournals.isEmpty ? "the journals have none" : "none was read"
-      parts.append("Not checked against time servers' answers: \(why).")
+      parts.append("Not checked against time servers' responses: \(why).")
     }
     return parts
   }
@@ -322,8 +323,8 @@ extension SkewVerdict {
           + "another order.")
     if contradictedPaymentCount > 0 {
       parts.append(
-        "\(ReportText.grouped(contradictedPaymentCount)) stamped by a node whose bound is or may "
-          + "be contradicted.")
+        "\(ReportText.grouped(contradictedPaymentCount)) timestamped by a node whose bound "
+          + "is or may be contradicted.")
     }
     if contradictedPairCount > 0 {
       parts.append(

@@ -49,7 +49,7 @@ package final class Database {
   {
     guard let library = Library.loaded else {
       throw SQLiteError(
-        description: "it needs the library SQLite: install libsqlite3-0", isDamage: false)
+        description: "the SQLite library is required: install libsqlite3-0", isDamage: false)
     }
     self.library = library
     // SQLITE_OPEN_READWRITE, SQLITE_OPEN_NOMUTEX and SQLITE_OPEN_CREATE.
@@ -61,7 +61,7 @@ package final class Database {
     var reserved: Int32 = CheckedPages.reservedByteCount
     // SQLITE_FCNTL_RESERVE_BYTES.
     guard library.control(handle, "main", 38, &reserved) == 0 else {
-      throw SQLiteError(description: "it needs SQLite 3.32 or later", isDamage: false)
+      throw SQLiteError(description: "SQLite 3.32 or later is required", isDamage: false)
     }
     // SQLITE_FCNTL_PERSIST_WAL. Otherwise the last connection removes the write-ahead log when it
     // closes, and the next start cannot tell that from a lost log.

@@ -65,7 +65,7 @@ public struct JSONError: Error, Hashable, Sendable {
   public var explanation: String {
     switch reason {
     case .empty: "The text is empty; send one JSON value"
-    case .byteOrderMark: "JSON must not start with a byte order mark; leave it out"
+    case .byteOrderMark: "JSON must not start with a byte order mark; omit it"
     case .unexpectedEnd: "The JSON ends in the middle of a value; send all of it"
     case .expectedValue:
       "A JSON value is expected here: an object, an array, a string in double quotes, a number, "
@@ -77,7 +77,7 @@ public struct JSONError: Error, Hashable, Sendable {
     case .expectedColon: "A colon must follow the key"
     case .expectedCommaOrBrace: "A comma or a closing brace must follow the value"
     case .expectedCommaOrBracket: "A comma or a closing bracket must follow the value"
-    case .trailingComma: "Nothing follows this comma; leave it out"
+    case .trailingComma: "Nothing follows this comma; omit it"
     case .trailingText: "More text follows the JSON value; send one value only"
     case .malformedNumber:
       "This is not a JSON number; write digits as in 150.75, with no leading zero or plus sign"

@@ -135,7 +135,7 @@ extension NodeClient {
         }
         if lists.allSatisfy({ $0 != nil }) { group.cancelAll() }
       }
-      return lists.map { $0 ?? .failure(NoAnswer(reason: "no answer in time")) }
+      return lists.map { $0 ?? .failure(NoAnswer(reason: "no response in time")) }
     }
   }
 
@@ -147,7 +147,7 @@ extension NodeClient {
       let address = NodeAddress(url: node.url, name: node.name)
       let answer = try await send(.get("/v1/members"), to: address, within: limit)
       guard answer.isSuccess, let list = answer.body.flatMap(MemberList.init) else {
-        let reason = answer.isOfNode ? answer.sentence : "no syncpay node answers there"
+        let reason = answer.isOfNode ? answer.sentence : "no syncpay node responds there"
         return .failure(NoAnswer(reason: reason, isDenial: answer.isDenial))
       }
       return .success(list)

@@ -22,7 +22,7 @@ package struct HTTPProxy: Sendable {
   /// The field `Proxy-Authorization`.
   private let authorization: HTTPClient.Authorization?
 
-  /// `credentials` are the user, a colon and the password.
+  /// Creates a proxy's settings. `credentials` have the form `user:password`.
   package init(_ kind: Kind, at server: NodeAddress, credentials: [UInt8]?) {
     (self.kind, self.server) = (kind, server)
     authorization = credentials.map { .basic(credentials: $0.base64) }

@@ -37,8 +37,8 @@ package struct NoAnswer: Error, Equatable {
 extension NoAnswer {
   private static let unknownHost: NoAnswer = NoAnswer(reason: "no such host", isUnsent: true)
   private static let untrusted: NoAnswer = NoAnswer(
-    reason: "its certificate has expired, is not for this address, or is not of an authority"
-      + " that is trusted here: name the authority's file with --ca",
+    reason: "its certificate has expired, is not for this address, or was not issued by a "
+      + "trusted CA: pass the CA's file with --ca",
     isUnsent: true, cause: .untrustedCertificate)
 
   /// Classifies an error of the HTTP library. An error of an unknown type leaves doubt.
@@ -68,7 +68,7 @@ extension NoAnswer {
 
   private init(ofClient error: HTTPClientError) {
     switch error {
-    case .deadlineExceeded, .readTimeout, .writeTimeout: self.init(reason: "no answer in time")
+    case .deadlineExceeded, .readTimeout, .writeTimeout: self.init(reason: "no response in time")
     case .connectTimeout: self.init(reason: "no connection in time", isUnsent: true)
     case .remoteConnectionClosed: self.init(reason: "closed the connection")
     default: self.init(reason: error.shortDescription)

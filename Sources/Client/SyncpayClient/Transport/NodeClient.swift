@@ -50,7 +50,7 @@ package struct Answer: Sendable {
 
   /// The node's error message with its code.
   package var sentence: String {
-    let sentence = body?["error"]?.text ?? "the node answered \(status)"
+    let sentence = body?["error"]?.text ?? "the node responded with \(status)"
     guard let code = body?["code"]?.text else { return sentence.printable }
     return "\(sentence) (\(code))".printable
   }
@@ -135,7 +135,7 @@ package struct ClientTLSFiles: Sendable {
       -> Value
     {
       do { return try read(path) } catch {
-        throw .invalidOptions("\(path) cannot be read, or is not in PEM form.")
+        throw .invalidOptions("\(path) cannot be read, or is not in PEM format.")
       }
     }
     if let authorities {
@@ -143,7 +143,7 @@ package struct ClientTLSFiles: Sendable {
     }
     guard let certificate, let key else {
       guard certificate == nil, key == nil else {
-        throw .invalidOptions("a client's certificate and its key are given together.")
+        throw .invalidOptions("a client certificate and its key must be specified together.")
       }
       return tls
     }

@@ -112,11 +112,11 @@ extension Result<Answer, NoAnswer> {
     switch self {
     case .failure(let silence): silence.reason
     case .success(let answer) where answer.isSuccess:
-      "no syncpay node answers there, or its answer does not fit the request"
+      "no syncpay node responds there, or its response does not match the request"
     case .success(let answer) where answer.isOfNode: answer.sentence
     case .success(let answer) where answer.status == 413:
-      "A proxy refuses the size (body_too_large)"
-    case .success(let answer): "no syncpay node answers there (\(answer.status))"
+      "A proxy refused the request as too large (body_too_large)"
+    case .success(let answer): "no syncpay node responds there (\(answer.status))"
     }
   }
 }

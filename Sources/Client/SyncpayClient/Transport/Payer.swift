@@ -35,7 +35,7 @@ package struct Payer: Sendable {
   package func send(
     _ request: NodeRequest, id: String, startingAt first: Int = 0
   ) async -> (PaymentResult, tries: Int) {
-    var reason = "no try was made"
+    var reason = "no request was sent"
     var tries = 0
     var classifier = OutcomeClassifier()
     var notUpgraded: Answer?
@@ -45,7 +45,7 @@ package struct Payer: Sendable {
       var reply = await rounds.reply(to: request, attempt, with: client)
       if case .success(let answer) = reply, let named = answer.body?["transaction_id"]?.text {
         if named != id {
-          reply = .failure(NoAnswer(reason: "its answer is about another operation"))
+          reply = .failure(NoAnswer(reason: "its response is about another operation"))
         } else if answer.isSuccess, ["success", "applied"].contains(answer.body?["status"]?.text) {
           return (.acknowledged(answer), tries)
         }

@@ -50,9 +50,10 @@ package final class AttachedBackups: Sendable {
     otherHistories.withLock { $0 = others }
     if let before = others.last {
       Terminal.complain(
-        "note: \(url) has \(others.count + 1) histories. This one is read: \(history.summary)."
-          + " But \(before.summary), and perhaps other payments. For these, or for older signers,"
-          + " give \(before.url), or see 'syncpay backup --list'.")
+        "note: \(url) has \(others.count + 1) histories. This one is read: "
+          + "\(history.summary). But \(before.summary), and perhaps other payments. To read "
+          + "those, or to use an older trust policy, specify \(before.url), or see 'syncpay "
+          + "backup --list'.")
     }
     for loss in history.losses { Terminal.complain("warning: \(loss) The log is read without it.") }
     try add(history, at: url.description)

@@ -65,15 +65,16 @@ package final class BucketBackup {
       }
       guard let saved else { throw failure }
       throw CommandFailure(
-        .unreachable, "the bucket has what was signed, up to event \(saved), but \(failure.message)"
+        .unreachable,
+        "the bucket has all signed events, up to event \(saved), but \(failure.message)"
       )
     }
     guard let cold = known?.cold else { return history }
     throw CommandFailure(
       .refused,
-      "what is new is uploaded, but a restore would fail: \(history.folder.url.appending(cold.key))"
-        + " is in cold storage. Remove the lifecycle rule, and upload such objects again with"
-        + " --check-all.")
+      "the new events are uploaded, but a restore would fail: "
+        + "\(history.folder.url.appending(cold.key)) is in cold storage. Remove the lifecycle "
+        + "rule, and upload such objects again with --check-all.")
   }
 
   private func run(from sources: [BackupSource], isCurrent: Bool) async throws -> BucketHistory {
@@ -100,7 +101,10 @@ package final class BucketBackup {
       let new = before.history.objects(since: before.seen.history)
       let isWhole = try before.history.folder.survey(new).missing.isEmpty
       known?.seen = (before.history, .now)
-      if !isWhole { Terminal.complain("warning: \(before.history.url) has lost objects.") }
+      if !isWhole {
+        Terminal.complain(
+          "warning: \(before.history.url) has lost objects that were uploaded earlier.")
+      }
       if !isWhole || before.cold != nil || before.start + Self.intervals.start < .now {
         known = nil
       }
@@ -136,7 +140,7 @@ package final class BucketBackup {
     guard
       isCurrent
         || histories.allSatisfy({ $0.newest?.checkpoint.index ?? .zero < end.checkpoint.index })
-    else { throw SourceLost.unreachable("it is behind the bucket") }
+    else { throw SourceLost.unreachable("the node's log is shorter than the bucket's") }
     let new = BucketHistory((numbers.last ?? 0) + 1, in: folder, sharing: shared)
     guard let added = try await add(to: new, end, sources) else {
       throw SourceLost.unsound("its log has changed meanwhile.")
@@ -144,8 +148,9 @@ package final class BucketBackup {
     if !numbers.isEmpty {
       let reason = (damage ?? histories.compactMap(\.damage).first)?.failure.message
       Terminal.complain(
-        "warning: \(reason ?? "the log continues no history in the bucket, as after a restore.")"
-          + " \(new.url) begins, and the others stay.")
+        "warning: "
+          + "\(reason ?? "the log continues no history in the bucket, as after a restore.") "
+          + "\(new.url) begins, and the earlier histories are kept.")
     }
     return added
   }
@@ -156,7 +161,7 @@ package final class BucketBackup {
   ) async throws {
     let bytes: [UInt8] = try await source.bytes(of: SegmentID(LogIndex(1)), from: 0)
     guard let own = ClusterFolder.ledger(beginningWith: bytes) else {
-      throw SourceLost.unsound("its first segment is damaged.")
+      throw SourceLost.unsound("its first segment is corrupted.")
     }
     let stored: Set<Digest256> = try folder.ledgers()
     // If the bucket has lost the log's beginning, compare the signers instead.
@@ -164,9 +169,9 @@ package final class BucketBackup {
       histories.isEmpty || histories.contains { end.rejection(by: $0.policy) == nil }
     guard !stored.contains(own), !stored.isEmpty || !isSigned else { return }
     throw BucketError.refused(
-      "\(folder.url) has another ledger with this cluster's name, so nothing is uploaded. If these"
-        + " nodes replace lost ones, stop them, and restore them from the bucket. If a new ledger"
-        + " is meant, give it another prefix, or say --new-ledger.")
+      "\(folder.url) has another ledger with this cluster's name, so nothing is uploaded. "
+        + "If these nodes replace lost ones, stop them, and restore them from the bucket. If "
+        + "you intend a new ledger, use another prefix, or pass --new-ledger.")
   }
 
   /// Extends a history, or returns nil if the log does not continue it.

@@ -57,7 +57,7 @@ extension BucketHistory {
     let unreadable: [BucketError] = found.compactMap {
       if case .failure(let error) = $0 { error } else { nil }
     }
-    let advice = "Give a URL from 'syncpay backup --list \(url)'."
+    let advice = "Specify a URL from 'syncpay backup --list \(url)'."
     guard earlier.allSatisfy({ $0.folder.url == last.folder.url }) else {
       throw .settings("\(url) has backups of several clusters. \(advice)")
     }
@@ -95,8 +95,9 @@ extension BucketHistory {
     }
     guard hasObjects(path, depth: 3) || hasObjects(path + "/..", depth: 0) else { return }
     throw .refused(
-      "\(path) has the objects of a bucket, and is no backup directory. Copy them into a store with"
-        + " the same keys (aws s3 sync; a local MinIO will do), and give s3://BUCKET/PREFIX.")
+      "\(path) contains the objects of a bucket, and is not a backup directory. Copy them "
+        + "into an object store with the same keys (aws s3 sync; a local MinIO will do), and "
+        + "specify s3://BUCKET/PREFIX.")
   }
 
   /// Reads up to `count` manifests from the newest on, and the objects that only they need.

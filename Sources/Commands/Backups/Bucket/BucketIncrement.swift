@@ -89,7 +89,9 @@ struct BucketIncrement {
     while true {
       let listed = try await sources[0].listed().filter { $0.id.firstIndex <= end.checkpoint.index }
       if !listed.isEmpty, listed.dropLast().allSatisfy(\.isSealed) { return listed }
-      guard .now < deadline else { throw SourceLost.unreachable("it does not seal a segment") }
+      guard .now < deadline else {
+        throw SourceLost.unreachable("the node has not sealed a finished segment")
+      }
       try await Task.sleep(for: .milliseconds(50))
     }
   }

@@ -26,7 +26,7 @@ package struct ClusterFolder: Sendable {
     {
       let outer = BucketURL(bucket: prefix.bucket, parts: Array(prefix.parts[..<place]))
       throw .settings(
-        "\(prefix) is inside a backup: give \(outer). The history is chosen by the log.")
+        "\(prefix) is inside a backup: specify \(outer). The history is chosen automatically.")
     }
     self.init(url: prefix.appending(cluster.description), client)
   }
@@ -61,7 +61,9 @@ package struct ClusterFolder: Sendable {
   }
 
   func change(of object: StoredObject) -> BucketError {
-    damage(of: object, "the object was changed or replaced: its key has another hash or length")
+    damage(
+      of: object,
+      "the object was changed or replaced: its hash or length differs from that in its key")
   }
 
   /// Some bytes of an object. Only its length is checked.
@@ -119,7 +121,9 @@ package struct ClusterFolder: Sendable {
       if try isIntact(object) { return object }
       object.copy += 1
     }
-    throw .refused("the store keeps other bytes than it gets for \(url.appending(object.key)).")
+    throw .refused(
+      "the object store returns different bytes than were uploaded for "
+        + "\(url.appending(object.key)).")
   }
 
   /// Stores content in the same way as ``store(_:stem:meter:)``.
@@ -134,7 +138,7 @@ package struct ClusterFolder: Sendable {
     let manifest: BucketManifest
     do { manifest = try BucketManifest(parsing: bytes) } catch {
       guard error == .malformed else { throw .newerVersion(url: "\(url.appending(object.key))") }
-      throw damage(of: object, "the object is no manifest")
+      throw damage(of: object, "the object is not a manifest")
     }
     guard object.stem.hasSuffix("/" + manifest.stem),
       manifest.checkpoint.cluster.description == url.parts.last

@@ -34,8 +34,8 @@ struct BackupCopy<Files: LogFileSystem> {
     names.contains(BackupLayout.successionName) ? "\(backup)/\(BackupLayout.successionName)" : nil
   }
 
-  /// `isWhole` means that a directory's files must all match its list. A bucket has no list: it
-  /// checks a segment when that is mapped.
+  /// Opens a backup. With `isWhole`, all files of a directory must match its list. A bucket has no
+  /// list, so each segment is checked when it is mapped.
   init(
     of backup: String, isBucket: Bool, isWhole: Bool, to partial: String, policyPath: String?,
     _ files: Files, _ meter: ProgressMeter

@@ -72,7 +72,7 @@ extension LogFileSystem {
     }
     if let earlier, verified.agrees(with: earlier.checkpoint) != true {
       let cause = report.nodes.first?.fault.map { " (\($0.sentence))" } ?? ""
-      throw .unproven("it does not continue \(earlier.path), which stays as it was\(cause)")
+      throw .unproven("it does not continue \(earlier.path), which was not changed\(cause)")
     }
     if let fault = report.nodes.first?.fault { throw .unproven(fault.sentence) }
     if let failure = report.nodes.first?.failures.first { throw .unproven(failure) }

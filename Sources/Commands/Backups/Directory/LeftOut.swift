@@ -56,7 +56,9 @@ package struct LeftOut: Sendable {
         json.removeAll()
         return .proceed
       }
-      if replayed.index < end { self.unread = unread ?? log.base.fault?.sentence ?? "It is cut." }
+      if replayed.index < end {
+        self.unread = unread ?? log.base.fault?.sentence ?? "It is truncated."
+      }
     } catch {
       self.unread = unread ?? error.description
     }
@@ -97,8 +99,10 @@ package struct LeftOut: Sendable {
   func requireNoClosing() throws(BackupProblem) {
     guard unread != nil || !closings.isEmpty else { return }
     let named = closings.map { "through \($0.through) (\($0.id))" }.joined(separator: ", ")
-    let known = "it leaves out \(ReportText.count(closings.count, "closing")): \(named)."
-    let unknown = unread.map { "the rest of the backup cannot be read, and may have one. \($0)" }
+    let known = "it omits \(ReportText.count(closings.count, "closing")): \(named)."
+    let unknown = unread.map {
+      "the rest of the backup cannot be read, and may contain a period closing. \($0)"
+    }
     throw .reopens(closings.isEmpty ? unknown ?? known : known)
   }
 }

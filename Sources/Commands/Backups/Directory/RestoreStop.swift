@@ -90,7 +90,8 @@ package struct RestoreStop {
     }
     guard let note, (try? LogCheckpoint(note))?.index ?? last.next <= last else {
       throw .notReached(
-        "the backup has no signed checkpoint that early: its first one is that of its first run.")
+        "the backup has no signed checkpoint that early: its oldest checkpoint is from its "
+          + "first run.")
     }
     return note
   }

@@ -27,10 +27,10 @@ package struct RestoredDirectory: Sendable {
   /// - `keyPath`: the file with the node's private key, which a backup never contains. Without it
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
-  /// - `stop`: where the log is to end. Returns nil for the backup's end.
+  /// - `stop`: where the log is to end, or nil for the backup's end.
   /// - `state`: used in place of a replay of the whole log, if it fits.
-  /// - `joiningSeed`: the random seed of the key of a new member. Returns nil for a member of the
-  ///   log.
+  /// - `joiningSeed`: the random seed of the key of a new member, or nil if the log already lists
+  ///   the node.
   /// - `isCopy`: whether a file of an interrupted restore has all bytes of one of the backup.
   /// - `warn`: gets each warning as soon as its cause is known, and may get it again later.
   package init(
@@ -125,7 +125,8 @@ package struct RestoredDirectory: Sendable {
     }
   }
 
-  /// `directoryID` is the one that the log names for the node, or 0 if it names none.
+  /// Writes the node's hard state. `directoryID` is the id that the log names for the node, or 0 if
+  /// it names none.
   private static func writeHardState(
     _ log: LogVerification, _ identity: RestoredIdentity, in directory: String,
     directoryID named: UInt64, newDirectoryID: UInt64, _ files: some LogFileSystem

@@ -18,8 +18,8 @@ struct RestoredIdentity {
   private var publicKeys: [[UInt8]] = []
   private let keyPath: String
 
-  /// `joiningSeed` is the random seed of the key of a new member. Returns nil for a member of the
-  /// log.
+  /// Determines the restored node's identity. `joiningSeed` is the random seed for a new member's
+  /// key, or nil if the log already lists the node as a member.
   init(number: UInt16, keyPath: String?, joiningSeed: [UInt8]?, in files: some LogFileSystem)
     throws(BackupProblem)
   {
@@ -64,9 +64,9 @@ struct RestoredIdentity {
     guard let key = members.first(where: { $0.id == number })?.evidenceKey, !key.isEmpty,
       !publicKeys.isEmpty, !publicKeys.contains(key)
     else { return nil }
-    return "\(keyPath) lacks the signing key that node \(number.rawValue) has since a rotation. Use"
-      + " a copy from that time if you have one. Otherwise the node needs a new signing key: it"
-      + " makes one when it starts with --vouch-for-log, or with 'syncpay members rotate-key'. Old"
-      + " trust policies may not lead to that key."
+    return "\(keyPath) lacks the signing key that node \(number.rawValue) has used since a "
+      + "rotation. Use a newer copy if you have one. Otherwise the node needs a new signing "
+      + "key, which it creates when it starts with --vouch-for-log, or with 'syncpay members "
+      + "rotate-key'. Old trust policies may not accept that key."
   }
 }

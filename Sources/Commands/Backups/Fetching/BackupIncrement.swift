@@ -43,12 +43,12 @@ package struct BackupIncrement {
     lock = open(staging + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     guard lock >= 0 else { throw Self.failure("\(staging).lock cannot be written") }
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-      throw CommandFailure(.refused, "another run continues \(given) now.")
+      throw CommandFailure(.refused, "another backup run is writing to \(given).")
     }
     do { earlier = try EarlierBackup(path, in: PosixFileSystem()) } catch {
       if error.isOfNewerVersion { throw CommandFailure(.newerVersion, error.sentence) }
       throw CommandFailure(
-        .refused, error.sentence + " Move \(given) away: the next run then makes a whole backup.")
+        .refused, error.sentence + " Move \(given) away: the next run then makes a full backup.")
     }
     let inLog = (try? PosixFileSystem().list("\(path)/\(BackupLayout.logName)")) ?? []
     let others = ((try? PosixFileSystem().list(path)) ?? []).filter {
@@ -57,12 +57,12 @@ package struct BackupIncrement {
     if let other = (others + inLog.filter { SegmentID(fileName: $0) == nil }.map { "log/" + $0 })
       .first
     {
-      throw CommandFailure(.refused, "\(other) in \(given) is no part of a backup; move it away.")
+      throw CommandFailure(.refused, "\(other) in \(given) is not part of a backup; move it away.")
     }
   }
 
   private static func failure(_ what: String) -> CommandFailure {
-    CommandFailure(.refused, "\(what): \(systemErrorText(errno)). The earlier backup stays.")
+    CommandFailure(.refused, "\(what): \(systemErrorText(errno)). The earlier backup is unchanged.")
   }
 
   /// Removes what an earlier attempt or run has left.
@@ -103,9 +103,9 @@ package struct BackupIncrement {
   func link(into partial: String) throws(CommandFailure) {
     for name in earlier.segments.filter({ $0 < earlier.last }).map({ "log/" + $0.fileName })
     where Glibc.link("\(earlier.path)/\(name)", "\(partial)/\(name)") != 0 && errno != ENOENT {
-      throw Self.failure("\(name) cannot get a hard link in \(partial)")
+      throw Self.failure("cannot create a hard link to \(name) in \(partial)")
     }
-    // Claims can be made again, and the backup is whole without earlier checkpoints.
+    // Claims can be rebuilt, and the backup is whole without earlier checkpoints.
     for folder in [SegmentClaims.directoryName, BackupLayout.earlierName] {
       try? Files.makeDirectory("\(partial)/\(folder)")
       for name in (try? PosixFileSystem().list("\(earlier.path)/\(folder)")) ?? [] {
@@ -125,7 +125,7 @@ package struct BackupIncrement {
     try? files.copyPermissions(of: earlier.path, to: staging)
     guard chost_exchange_paths(staging, earlier.path) == 0,
       (try? files.syncDirectory(staging + "/..")) != nil
-    else { throw Self.failure("\(earlier.path) cannot change places with \(staging)") }
+    else { throw Self.failure("cannot atomically exchange \(earlier.path) with \(staging)") }
     if let name = check.last?.fileName { _ = pwrite(lock, name, name.utf8.count, 0) }
     clear()
   }

@@ -31,8 +31,8 @@ package struct LogCopy {
   /// Whether the list of the earlier backup does not prove all its segments.
   private var needsReplay = false
 
-  /// Creates the backup at `path`. `policy` says whose signatures count. Returns nil for what the
-  /// nodes say.
+  /// Creates the backup at `path`. `policy` says whose signatures count. If it is nil, the nodes'
+  /// own policy is used.
   package static func make(
     _ path: String, from sources: [BackupSource], policy: String?, increment: BackupIncrement?,
     withState: Bool
@@ -49,7 +49,7 @@ package struct LogCopy {
     let succession = try await sources[0].succession()
     let segments = try await sources[0].listed().filter { $0.id.firstIndex <= checkpoint.index }
     if let increment, !increment.earlier.segments.isSubset(of: segments.map(\.id)) {
-      throw .unsound("the log does not continue \(increment.earlier.path), which stays as it was.")
+      throw .unsound("the log does not continue \(increment.earlier.path), which was not changed.")
     }
     do {
       increment?.clear()
@@ -127,7 +127,8 @@ package struct LogCopy {
     try await copyNew()
     guard var problem = try fails(self) else { return }
     let damaged = newSegments.map(\.id).filter { !isSound($0) }
-    let unusable = "What an earlier run left in \(backup.partial) is unusable: copying again."
+    let unusable =
+      "The files of an earlier run in \(backup.partial) are unusable, and are copied again."
     if !damaged.isEmpty {
       if backup.isResumed { Terminal.note(unusable) }
       for id in damaged { try await fetchSound(id) }
@@ -181,7 +182,7 @@ package struct LogCopy {
       if isSound(id) { return }
       await source.reportDamage(of: id)
     }
-    let rest = earlier.map { " \($0.path) stays as it was." } ?? ""
+    let rest = earlier.map { " \($0.path) was not changed." } ?? ""
     throw CommandFailure(.refused, "no node has sent an intact copy of \(id.fileName).\(rest)")
   }
 
@@ -190,8 +191,8 @@ package struct LogCopy {
     guard let path = earlier?.path else { return }
     if !isSound(id) {
       Terminal.complain(
-        "warning: \(id.fileName) in \(path) is damaged or missing, and is copied again. Check"
-          + " that disk."
+        "warning: \(id.fileName) in \(path) is corrupted or missing, and is copied again. "
+          + "Check that disk."
       )
       try await fetchSound(id)
     }

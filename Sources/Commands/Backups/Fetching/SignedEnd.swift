@@ -10,8 +10,9 @@ struct SignedEnd {
   let policy: String
   let succession: String?
 
-  /// `trusted` says whose signatures count. Returns nil for what the node says. Unless `isCurrent`,
-  /// it is the last one that the node has, for which no majority is needed.
+  /// Fetches a signed checkpoint. `trusted` says whose signatures count, and if it is nil, the
+  /// node's own policy is used. Without `isCurrent`, the node's last checkpoint is accepted, for
+  /// which no majority needs to be running.
   init(from source: BackupSource, trusted: String?, isCurrent: Bool) async throws(SourceLost) {
     (note, checkpoint) =
       if isCurrent { try await source.newest() } else { try await source.checkpoint() }

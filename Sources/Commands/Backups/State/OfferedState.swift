@@ -124,7 +124,7 @@ extension BackupSource {
         throw StateError(
           answer.status == 404 ? "its version cannot send its state" : answer.sentence)
       }
-      Terminal.progress("\(name) hashes the files of its state")
+      Terminal.progress("\(name) is still hashing the files of its state")
       try await Task.sleep(for: .milliseconds(200))
     }
   }

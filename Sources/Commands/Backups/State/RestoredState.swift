@@ -65,7 +65,7 @@ package enum RestoredState: SavedState {
   ) throws -> StateList {
     var failure: (any Error)?
     for state in try history.states().filter({ $0.index <= end.index }).prefix(triedCountMax) {
-      if let failure { Terminal.complain("warning: an earlier state is tried: \(failure)") }
+      if let failure { Terminal.complain("warning: trying an earlier saved state: \(failure)") }
       do {
         return try copy(StateList(parsing: history.folder.stateContent(of: state.list)))
       } catch {
@@ -73,7 +73,7 @@ package enum RestoredState: SavedState {
         failure = error
       }
     }
-    throw failure ?? StateError("the backup has none up to the end of the log")
+    throw failure ?? StateError("the backup has no saved state at or before the end of the log")
   }
 
   package func replay(_ list: StateList, in directory: String, to end: LogCheckpoint) throws

@@ -4,8 +4,9 @@ package import Trust
 
 /// A node's state in a backup, with which a restore replays only the end of the log.
 package protocol SavedState {
-  /// Puts the files of a state that fits a log which ends at `end` into a data directory. Throws
-  /// ``Audit/BackupProblem/unreachable(_:)`` if the store is away, which is no fault of the state.
+  /// Copies a saved state into a data directory. The state must be usable with a log that ends at
+  /// `end`. Throws ``Audit/BackupProblem/unreachable(_:)`` if the store cannot be reached, which
+  /// does not mean that the state is corrupted.
   func copy(to directory: String, for end: LogCheckpoint, under trust: MemberTrust) throws
     -> StateList
 

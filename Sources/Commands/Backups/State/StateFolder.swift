@@ -20,7 +20,7 @@ package struct StateFolder {
 
   /// Returns the signed list of a backup's state.
   package func list() throws -> StateList {
-    guard FileStatus(listPath) != nil else { throw StateError("the backup has none") }
+    guard FileStatus(listPath) != nil else { throw StateError("the backup has no saved state") }
     return try StateList(parsing: files.content(listPath, byteCountMax: StateList.byteCountMax))
   }
 

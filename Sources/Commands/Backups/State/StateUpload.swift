@@ -22,7 +22,7 @@ package struct StateUpload: Sendable {
   }
 
   /// Saves a state if the history has got none for a day, by the time of its log, or has none that
-  /// a restore could use. `readsParts`: it also reads a share of the saved one. Returns nil if
+  /// a restore could use. With `readsParts`, it also reads a share of the saved one. Returns nil if
   /// nothing is saved.
   package func runIfDue(readsParts: Bool) async throws -> StateList? {
     guard let newest = history.newest else { return nil }

@@ -37,7 +37,7 @@ package enum DirectoryUpgrade: Hashable, Sendable {
   ///
   /// After any failure or crash the directory has either all its originals in their places, or the
   /// mark `upgrade.ready`. The next call continues from there if an original has moved, and else
-  /// converts again. `heldCount`: number of payments that stay in memory; nil: as many as fit.
+  /// converts again. `heldCount` payments stay in memory, or as many as fit if it is nil.
   package init(
     _ path: String, in files: some LogFileSystem, holding heldCount: Int? = nil,
     meter: ProgressMeter, lock: Lock

@@ -57,8 +57,8 @@ struct UpgradeStaging<Files: LogFileSystem> {
   /// The directories of the archives that the log's links point to.
   var archives: Set<String> { Set(links.values.map(\.directory)) }
 
-  /// Converts everything, proves the result, and renames `upgrade.partial` to `upgrade.ready`.
-  /// `heldCount`: see ``ConvertedReplay``.
+  /// Converts everything, proves the result, and renames `upgrade.partial` to `upgrade.ready`. For
+  /// `heldCount`, see ``ConvertedReplay``.
   func run(holding heldCount: Int?, meter: ProgressMeter) throws(UpgradeError) -> Conversion {
     discard()
     do throws(UpgradeError) {

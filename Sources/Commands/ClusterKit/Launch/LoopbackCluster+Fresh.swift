@@ -3,8 +3,8 @@ import SyncpayClient
 
 extension LoopbackCluster {
   /// Returns a new cluster in `root`, an absolute path: copies of node files in `configs/`, each
-  /// with its data in `NAME/data`. `ports`: one for each node's clients, then one for each node's
-  /// peers.
+  /// with its data in `NAME/data`. `ports` has one port for each node's clients, then one for each
+  /// node's peers.
   package static func fresh(
     from files: [NodeFile], in root: String, ports: [Int], daemon: String?
   ) throws(CommandFailure) -> LoopbackCluster {

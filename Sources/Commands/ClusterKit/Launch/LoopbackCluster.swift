@@ -200,13 +200,13 @@ package struct LoopbackCluster: Sendable {
         let reasons = reports.compactMap { $0.status?["payments_refused"]?["reason"]?.text }
         let missing =
           answering < files.count
-          ? "not all nodes answer" : reasons.first ?? "no leader is elected"
+          ? "not all nodes respond" : reasons.first ?? "no leader is elected"
         throw CommandFailure(
           .unreachable,
           "\(missing) after \(ReportText.fixed(timeout.seconds, decimals: 0)) s; see"
             + " \(directory)/*.log.")
       }
-      Terminal.progress("\(answering) of \(files.count) nodes answer, waiting for a leader …")
+      Terminal.progress("\(answering) of \(files.count) nodes respond, waiting for a leader …")
       try? await Task.sleep(for: .milliseconds(100))
     }
   }

@@ -68,7 +68,8 @@ package struct NodeFile: Equatable, Sendable {
     dataDirectory = directory.isEmpty ? "data/\(name)" : directory
     let isFileName = name.utf8.allSatisfy { $0 > 0x20 && $0 != 0x2F && $0 < 0x7F }
     guard isFileName, !name.hasPrefix(".") else {
-      throw CommandFailure(.usage, "\(path): node.name '\(name.printable)' cannot name a file.")
+      throw CommandFailure(
+        .usage, "\(path): node.name '\(name.printable)' is not a valid file name.")
     }
     guard (1...65_535).contains(port) else {
       throw CommandFailure(.usage, "\(path): http.port \(port) is not a port.")

@@ -34,7 +34,7 @@ package final class LoadGenerator: Sendable {
   private let isOver = Atomic(false)
 
   /// Begins the time of a load. It ends after `requests` in all, after `duration`, or at
-  /// ``stop()``. `pause`: of a client after each response.
+  /// ``stop()``. A client waits for `pause` after each response.
   package init(
     clients: Int, requests: Int = .max, for duration: Duration? = nil, pause: Duration? = nil
   ) {

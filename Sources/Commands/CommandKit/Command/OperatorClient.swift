@@ -50,7 +50,9 @@ package struct OperatorClient: Sendable {
       }
       if answer.lacksRoute {
         throw CommandFailure(
-          .refused, "\(node.name) runs an earlier version, which has no such request: upgrade it.")
+          .refused,
+          "\(node.name) runs an earlier version, which does not support this request: "
+            + "upgrade it.")
       }
       if answer.status == 421 {
         misdirected.insert(node.url)
@@ -64,7 +66,7 @@ package struct OperatorClient: Sendable {
       if answer.status == 409 { rounds.endRound() }
     }
     let all = nodes.compactMap { reasons[$0.url] }.joined(separator: "; ")
-    throw CommandFailure(.unreachable, "nothing was done within the time: \(all).")
+    throw CommandFailure(.unreachable, "the request timed out, and nothing was changed: \(all).")
   }
 
   private static func inDoubt(_ reason: String) -> CommandFailure {
@@ -105,6 +107,6 @@ package struct OperatorClient: Sendable {
     }
     let reasons = answers.map { "\(nodes[$0.position].name): \($0.reason)" }
     throw CommandFailure(
-      .unreachable, "no node answered: " + reasons.joined(separator: "; ") + ".")
+      .unreachable, "no node responded: " + reasons.joined(separator: "; ") + ".")
   }
 }

@@ -15,7 +15,7 @@ package struct PeriodEnd: ParsableArguments {
 
   package func validate() throws {
     guard to == nil || through == nil else {
-      throw ValidationError("give --to or --through, not both.")
+      throw ValidationError("pass --to or --through, not both.")
     }
   }
 

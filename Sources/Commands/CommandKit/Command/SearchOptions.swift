@@ -6,57 +6,61 @@ import LedgerRecords
 /// The filters of both commands `find`.
 package struct SearchOptions: ParsableArguments {
   package static let discussion = """
-    All filters must match, and texts byte for byte. A group matches by its members too. An \
-    applied capture, void or refund also matches by the texts of its hold or payment, so one \
-    search finds a whole order. Times are corrected ones, and UTC unless they have an offset.
+    All filters must match, and texts are compared exactly. A group also matches by its legs. An \
+    applied capture, void or refund also matches by the reference and metadata of its hold or \
+    payment, so one search finds a whole order. Times are in UTC unless they have an offset.
     """
 
   @Option(help: "Only operations with this reference.")
   private var reference: String?
 
-  @Option(help: ArgumentHelp("Only those with this pair. Repeatable.", valueName: "key=value"))
+  @Option(
+    help: ArgumentHelp(
+      "Only operations with this metadata pair. Repeatable.", valueName: "key=value"))
   private var metadata: [String] = []
 
-  @Option(help: ArgumentHelp("Only those that refer to this operation.", valueName: "id"))
+  @Option(help: ArgumentHelp("Only operations that refer to this operation.", valueName: "id"))
   private var original: String?
 
-  @Option(help: "An account's name.")
+  @Option(help: "Only operations of this account.")
   package var account: String?
 
-  @Option(help: "Only those in this currency.", transform: { $0.uppercased() })
+  @Option(help: "Only operations in this currency.", transform: { $0.uppercased() })
   private var currency: String?
 
-  @Option(help: "Only those of accounts with this prefix, which must end in /.")
+  @Option(help: "Only operations of accounts with this prefix, which must end in /.")
   private var prefix: String?
 
-  @Option(help: "Only those with a leg of this amount. It needs --currency.")
+  @Option(help: "Only operations with a leg of this amount. It needs --currency.")
   private var amount: String?
 
-  @Option(help: "Only these types, with commas between them.")
+  @Option(help: "Only these types, separated by commas.")
   private var type: String?
 
-  @Option(help: ArgumentHelp("Only these types, and groups that have one.", valueName: "type"))
+  @Option(
+    help: ArgumentHelp("Only these types, and groups with a leg of such a type.", valueName: "type")
+  )
   private var includes: String?
 
   @Option(
     help: ArgumentHelp(
-      "Only those that were given this value date or a later one.", valueName: "day"),
+      "Only operations with this value date or a later one.", valueName: "day"),
     transform: Day.typed)
   private var valueDateFrom: Day?
 
   @Option(
     help: ArgumentHelp(
-      "Only those that were given this value date or an earlier one.", valueName: "day"),
+      "Only operations with this value date or an earlier one.", valueName: "day"),
     transform: Day.typed)
   private var valueDateThrough: Day?
 
-  @Flag(help: "Only those with a forced posting.")
+  @Flag(help: "Only operations with a forced posting.")
   private var force: Bool = false
 
-  @Option(help: "Only applied ones, or only rejected ones.")
+  @Option(help: "Only operations with this status: applied or rejected.")
   private var status: String?
 
-  @Option(help: ArgumentHelp("Only those at this time or later.", valueName: "time"))
+  @Option(help: ArgumentHelp("Only operations at this time or later.", valueName: "time"))
   private var from: String?
 
   @OptionGroup private var end: PeriodEnd

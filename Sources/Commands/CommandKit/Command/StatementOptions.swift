@@ -9,10 +9,9 @@ package import LedgerRecords
 package struct StatementOptions: ParsableArguments {
   /// The help text that both commands share.
   package static let discussion = """
-    It has the opening balance, the numbered entries with the running balance, the closing \
-    balance, what open holds reserve, and the entries whose true time may lie on the other side \
-    of --from or --to. The next period's statement begins where it ends. Times are RFC 3339, \
-    or dates, which mean their beginning.
+    The statement has the opening and closing balances, the entries with a running balance, and \
+    the open holds. It also lists entries whose error bound overlaps --from or --to. Times are RFC \
+    3339, and a date means the start of that day.
     """
 
   @Option(help: "The account's name.")
@@ -29,7 +28,7 @@ package struct StatementOptions: ParsableArguments {
 
   private var to: String {
     get throws {
-      guard let text = end.text else { throw ValidationError("give --to or --through.") }
+      guard let text = end.text else { throw ValidationError("pass --to or --through.") }
       return text
     }
   }
@@ -39,12 +38,15 @@ package struct StatementOptions: ParsableArguments {
   }
 
   @Option(
-    help: "With value, entries are chosen and ordered by their dates; --from and --to are days.")
+    help: """
+      With 'value', select and sort entries by their booking dates; --from and --to are then \
+      days.
+      """)
   private var dates = Dates.time
 
   @OptionGroup private var zone: ZoneOption
 
-  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
   private var rawText = false
 
   package init() {}
@@ -54,7 +56,7 @@ package struct StatementOptions: ParsableArguments {
 
   /// Checks the account and the period.
   package func validate() throws {
-    guard !name.isEmpty else { throw ValidationError("name an account.") }
+    guard !name.isEmpty else { throw ValidationError("specify an account.") }
     _ = try (period(), days())
   }
 
@@ -62,7 +64,8 @@ package struct StatementOptions: ParsableArguments {
   package func days() throws -> Range<Day>? {
     guard dates == .value else { return nil }
     guard zone.name == "UTC" else {
-      throw ValidationError("--dates value takes the zone of the books, not --zone.")
+      throw ValidationError(
+        "--dates value uses the time zone of the books, and cannot be combined with --zone.")
     }
     return try Day.typed(from)..<Day.typed(to)
   }

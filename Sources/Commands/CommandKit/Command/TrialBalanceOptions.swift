@@ -6,9 +6,8 @@ package import LedgerRecords
 /// The options that `syncpay trial-balance` and `syncpay-audit trial-balance` share.
 package struct TrialBalanceOptions: ParsableArguments {
   package static let discussion = """
-    It has the sums of each account by the dates of its operations. Debit is what an account sent, \
-    and credit what it received. The figures of closed days never change.
-
+    The report sums each account by booking date. Debit is what an account sent, and credit is \
+    what it received. The figures of closed days never change.
     """
 
   @Option(
@@ -23,13 +22,13 @@ package struct TrialBalanceOptions: ParsableArguments {
   @Option(help: "Only accounts whose names begin with this text.")
   package var prefix: String?
 
-  @Option(help: "Add up accounts by so many parts of their names, between slashes.")
+  @Option(help: "Group accounts by this many leading parts of their names, separated by slashes.")
   package var depth: Int?
 
   @Option(help: "Only this currency.", transform: { $0.uppercased() })
   package var currency: String?
 
-  @Flag(help: "In CSV, put no apostrophe before names that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape names that begin with = + - or @.")
   private var rawText = false
 
   package init() {}
@@ -53,7 +52,7 @@ extension Day {
   /// Reads a day of a command line.
   @Sendable package static func typed(_ text: String) throws -> Day {
     guard let day = Day(text: NameText.trimmed(text).utf8) else {
-      throw ValidationError("write a day from 1970 on as 2026-11-30.")
+      throw ValidationError("write a date like 2026-11-30, in 1970 or later.")
     }
     return day
   }

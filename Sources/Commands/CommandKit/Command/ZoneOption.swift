@@ -11,7 +11,7 @@ package struct ZoneOption: ParsableArguments {
   @Option(
     help: """
       The time zone of dates and of times without one, such as Europe/Berlin; default: UTC, and \
-      for an export the zone of the books.
+      for an export the time zone of the books.
       """)
   private var zone: String?
 

@@ -34,7 +34,8 @@ package enum Files {
     guard let bytes = start(of: path),
       bytes.count < 65_536, let text = SavedText.lines(bytes)
     else {
-      throw CommandFailure(.usage, "\(path) cannot be read, or is no text of less than 64 KiB.")
+      throw CommandFailure(
+        .usage, "\(path) cannot be read, or is not a text file of less than 64 KiB.")
     }
     return text
   }

@@ -18,8 +18,9 @@ extension NodeOptions {
       sentence.firstRange(of: "rejected").map { String(sentence[$0.lowerBound...]) }
       ?? "rejected: " + sentence
     guard answer.body?["duplicate"]?.bool != true else {
-      return text + ". That is the outcome of an earlier try, and the id is used up: to try again,"
-        + " use a new id."
+      return text
+        + ". That is the outcome of an earlier request, and the id is used up: to try again, "
+        + "use a new id."
     }
     guard answer.body?["code"]?.text == OutcomeCode.unknownAccount.name,
       let name = answer.body?["account"]?.text,

@@ -9,7 +9,7 @@ import PlainText
 struct ReadOptions: ParsableArguments {
   @OptionGroup var nodes: NodeOptions
 
-  @Option(help: "How recent the answer must be: linearizable or local.")
+  @Option(help: "How recent the response must be: linearizable or local.")
   var consistency: Consistency = .linearizable
 
   func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONDocument {
@@ -28,8 +28,9 @@ struct ReadOptions: ParsableArguments {
   }
 
   private static let backdatedNote: String =
-    "The account has backdated entries, and this goes by the time of logging. For the books, use"
-    + " 'syncpay statement --dates value' or 'syncpay accounts show --on DAY'."
+    "The account has backdated entries, and this list uses the time at which they were "
+    + "recorded. For the books, use 'syncpay statement --dates value' or 'syncpay accounts "
+    + "show --on DAY'."
 
   /// Says so if an entry that was logged after a time is dated before it.
   func noteBackdated(of name: AccountName, in currency: String?, before time: String?) async {
@@ -75,7 +76,7 @@ struct ReadOptions: ParsableArguments {
     }
     if isDated { Terminal.note(Self.backdatedNote) }
     if count == 0 { Terminal.note("No \(name).") }
-    if cursor != nil { Terminal.note("There may be more; raise --limit.") }
+    if cursor != nil { Terminal.note("There may be more results; raise --limit.") }
     return count
   }
 }
@@ -85,8 +86,9 @@ extension Terminal {
   static func noteEmptyPeriod(_ query: [(String, String?)]) {
     guard query.contains(where: { $0.0 == "to" && $0.1 != nil }) else { return }
     note(
-      "The period goes by the time of logging. Backdated and imported payments are found by date"
-        + " with 'syncpay find --value-date-from DAY --value-date-through DAY'.")
+      "The period refers to the time at which payments were recorded. Backdated and "
+        + "imported payments are found by date with 'syncpay find --value-date-from DAY "
+        + "--value-date-through DAY'.")
   }
 }
 
@@ -94,24 +96,28 @@ extension Terminal {
 struct AccountsShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an account, now or in the past.",
-    discussion: """
-      Gives its sums, limits and state. For a time in the past it gives a range, because a \
-      payment whose interval contains that time may have been made before or after it.
+    discussion: Help.text(
+      example: "syncpay accounts show ann --currency EUR",
+      """
+      It shows the account's sums, limits and state. For a time in the past it shows a range, \
+      because a payment whose error bound includes that time may have been made before or after it.
 
       Without --currency it shows the account in USD, or else in its only currency.
-      """)
+      """,
+      page: "API"))
 
   @OptionGroup var name: AccountName
   @OptionGroup var reading: ReadOptions
 
-  @Option(help: "Show the least and the greatest balance that it may have had at this time.")
+  @Option(help: "Show the lowest and highest balance that the account may have had at this time.")
   var at: String?
 
-  @Option(help: "Show its sums after this event.")
+  @Option(help: "Show the account's sums after the event with this sequence.")
   var atSequence: UInt64?
 
   @Option(
-    help: ArgumentHelp("Show its sums by date, up to and including this day.", valueName: "day"))
+    help: ArgumentHelp(
+      "Show the account's sums by booking date, up to and including this day.", valueName: "day"))
   var on: String?
 
   func perform() async throws {
@@ -141,7 +147,10 @@ struct AccountsShow: OperatorCommand {
 struct AccountsList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List accounts by name.",
-    discussion: "With --format json: one object per account, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay accounts list --prefix wallets/",
+      "With --format json: one object per account, each on its own line.",
+      page: "API"))
 
   @OptionGroup var reading: ReadOptions
 
@@ -154,7 +163,9 @@ struct AccountsList: OperatorCommand {
   @Option(help: ArgumentHelp("Only accounts whose names contain this.", valueName: "text"))
   var containing: String?
 
-  @Option(help: ArgumentHelp("Only accounts with this pair. Repeatable.", valueName: "key=value"))
+  @Option(
+    help: ArgumentHelp("Only accounts with this metadata pair. Repeatable.", valueName: "key=value")
+  )
   var metadata: [String] = []
 
   @Option(help: "Only accounts in this state: open, receive_only, frozen or closed.")
@@ -172,7 +183,7 @@ struct AccountsList: OperatorCommand {
       "Only balances of at most this amount. It needs --currency.", valueName: "amount"))
   var balanceMax: String?
 
-  @Option(help: "Most accounts to show.")
+  @Option(help: "The maximum number of accounts to show.")
   var limit = 1000
 
   func perform() async throws {
@@ -196,7 +207,10 @@ struct AccountsEntries: OperatorCommand {
 
   static let configuration = CommandConfiguration(
     commandName: "entries", abstract: "List the entries of an account with its balances.",
-    discussion: "With --format json: one object per entry, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay accounts entries ann --limit 20",
+      "With --format json: one object per entry, each on its own line.",
+      page: "API"))
   static let columns = [
     "number", "time", "transaction_id", "type", "other_account", "amount", "balance", "available",
     "reference", "original_reference",
@@ -216,7 +230,7 @@ struct AccountsEntries: OperatorCommand {
   @Option(help: "asc for the oldest first, desc for the newest first.")
   var order = Order.asc
 
-  @Option(help: "Most entries to show.")
+  @Option(help: "The maximum number of entries to show.")
   var limit = 100
 
   func perform() async throws {
@@ -235,7 +249,10 @@ struct AccountsEntries: OperatorCommand {
 struct AccountsTotals: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "totals", abstract: "Add up accounts, for each currency.",
-    discussion: "With --format json: one object per currency, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay accounts totals --prefix wallets/",
+      "With --format json: one object per currency, each on its own line.",
+      page: "API"))
 
   @OptionGroup var reading: ReadOptions
 

@@ -17,10 +17,11 @@ struct AccountRestriction: ParsableArguments {
       as CommandFailure where failure.reason == .unreachable
     {
       let earlier: String? = change.operation.id.map {
-        " An earlier one with the id \($0) may have."
+        " An earlier request with the id \($0) may have applied it."
       }
       throw CommandFailure(
-        .unreachable, "this command did not make the operation: \(failure.message)\(earlier ?? "")")
+        .unreachable, "this command did not apply the operation: \(failure.message)\(earlier ?? "")"
+      )
     }
     try await change.make([("state", .string(wanted.name))], version: version)
   }

@@ -1,5 +1,6 @@
 import SyncpayClient
 import ArgumentParser
+import TerminalKit
 import LedgerRecords
 import PlainText
 
@@ -7,12 +8,13 @@ import PlainText
 struct AccountsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "accounts", abstract: "Open, change and show accounts.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay accounts open wallets/ann --currency EUR --floor 0",
+      """
       An account is a name and a currency. Money may leave it down to its floor, and arrive up to \
-      its ceiling. API.md has the rules.
-
-      Example: syncpay accounts open wallets/ann --currency EUR --floor 0
+      its ceiling.
       """,
+      page: "API"),
     subcommands: [
       AccountsOpen.self, AccountsShow.self, AccountsList.self, AccountsSet.self,
       AccountsBlock.self, AccountsFreeze.self, AccountsClose.self, AccountsReopen.self,
@@ -30,7 +32,7 @@ struct AccountName: ParsableArguments {
   var currency: String?
 
   func validate() throws {
-    guard !NameText.trimmed(account).isEmpty else { throw ValidationError("name an account.") }
+    guard !NameText.trimmed(account).isEmpty else { throw ValidationError("specify an account.") }
   }
 
   var path: String { "/v1/accounts/" + account.queryEncoded }
@@ -40,15 +42,16 @@ struct AccountName: ParsableArguments {
 struct AccountLimits: ParsableArguments {
   @Option(
     parsing: .unconditional,
-    help: "The least it must keep: an amount, 'unlimited', or 'rule' for accounts.overdraft.")
+    help: "The minimum balance: an amount, 'unlimited', or 'rule' to follow accounts.overdraft.")
   var floor: String?
 
-  @Option(parsing: .unconditional, help: "The most it may have: an amount, or 'none'.")
+  @Option(parsing: .unconditional, help: "The maximum balance: an amount, or 'none'.")
   var ceiling: String?
 
   @Option(
     help: ArgumentHelp(
-      "The most it may spend in each period: an amount, or 'none'.", valueName: "amount"))
+      "The most that the account may spend in each period: an amount, or 'none'.",
+      valueName: "amount"))
   var spendingLimit: String?
 
   @Option(help: "The period of the spending limit, in UTC: day, week or month.")
@@ -56,8 +59,8 @@ struct AccountLimits: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "A pair of texts; all given pairs replace the earlier ones. Repeatable. They can never be"
-        + " erased from the log.", valueName: "key=value"))
+      "A metadata pair. Repeatable. These pairs replace all earlier ones, but nothing can "
+        + "be erased from the log.", valueName: "key=value"))
   var metadata: [String] = []
 
   @OptionGroup var amounts: AmountOptions
@@ -85,7 +88,7 @@ struct AccountChange: ParsableArguments {
   @OptionGroup var name: AccountName
   @OptionGroup var operation: OperationOptions
 
-  @Option(help: "Change it only if it has this version.")
+  @Option(help: "Change the account only if it has this version.")
   var expectedVersion: UInt64?
 
   /// Sends the change. It expects `version` unless the user has specified one.
@@ -104,7 +107,11 @@ struct AccountChange: ParsableArguments {
 /// The command `syncpay accounts open`.
 struct AccountsOpen: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "open", abstract: "Open an account.", discussion: OperationOptions.discussion)
+    commandName: "open", abstract: "Open an account.",
+    discussion: Help.text(
+      example: "syncpay accounts open ann --currency EUR --floor 0",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var name: AccountName
   @OptionGroup var limits: AccountLimits
@@ -122,14 +129,17 @@ struct AccountsOpen: OperatorCommand {
 struct AccountsSet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Change the limits or the metadata of an account.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay accounts set ann --spending-limit 50 --per day",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var change: AccountChange
   @OptionGroup var limits: AccountLimits
 
   func validate() throws {
     guard try limits.fields().contains(where: { $0.1 != nil }) else {
-      throw ValidationError("give --floor, --ceiling, --spending-limit or --metadata.")
+      throw ValidationError("pass --floor, --ceiling, --spending-limit or --metadata.")
     }
   }
 
@@ -140,7 +150,10 @@ struct AccountsSet: OperatorCommand {
 struct AccountsBlock: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "block", abstract: "Stop spending from an account, with the state receive_only.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay accounts block ann",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var restriction: AccountRestriction
 
@@ -151,7 +164,10 @@ struct AccountsBlock: OperatorCommand {
 struct AccountsFreeze: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "freeze", abstract: "Stop all payments from and to an account.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay accounts freeze ann",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var restriction: AccountRestriction
 
@@ -162,7 +178,10 @@ struct AccountsFreeze: OperatorCommand {
 struct AccountsClose: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "close", abstract: "Close an account whose balance is 0.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay accounts close ann",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var change: AccountChange
 
@@ -173,7 +192,10 @@ struct AccountsClose: OperatorCommand {
 struct AccountsReopen: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "reopen", abstract: "Open a blocked, frozen or closed account again.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay accounts reopen ann",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var change: AccountChange
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import PlainText
 import SyncpayClient
 
@@ -6,14 +7,17 @@ import SyncpayClient
 struct AnnotateCommand: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "annotate", abstract: "Add metadata to an applied operation.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay annotate order-17 --metadata dispute=D-204",
+      OperationOptions.discussion,
+      page: "API"))
 
   @Argument(help: ArgumentHelp("The id of the operation to annotate.", valueName: "operation"))
   var target: String
 
   @Option(
     help: ArgumentHelp(
-      "A pair to add. Repeatable. It can be replaced, but never erased from the log.",
+      "A metadata pair to add. Repeatable. It can be replaced, but never erased from the log.",
       valueName: "key=value"))
   var metadata: [String]
 

@@ -6,8 +6,11 @@ import PlainText
 /// `syncpay currencies`: the currencies that accounts may have.
 struct CurrenciesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "currencies", abstract: "List currencies, and define others than ISO 4217's.",
-    discussion: "A currency's number of decimals is fixed once it is defined or used.",
+    commandName: "currencies", abstract: "List currencies, or define a custom one.",
+    discussion: Help.text(
+      example: "syncpay currencies list",
+      "A currency's number of decimals is fixed once it is defined or used.",
+      page: "API"),
     subcommands: [CurrenciesList.self, CurrenciesDefine.self],
     defaultSubcommand: CurrenciesList.self)
 }
@@ -16,7 +19,10 @@ struct CurrenciesCommand: AsyncParsableCommand {
 struct CurrenciesList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List the currencies that are defined or have accounts.",
-    discussion: "With --format json: one object per currency, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay currencies list",
+      "With --format json: one object per currency, each on its own line.",
+      page: "API"))
 
   @OptionGroup var reading: ReadOptions
 
@@ -37,7 +43,10 @@ struct CurrenciesList: OperatorCommand {
 struct CurrenciesDefine: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "define", abstract: "Define a currency, such as points or a token.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay currencies define POINTS --decimals 0",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var operation: OperationOptions
 

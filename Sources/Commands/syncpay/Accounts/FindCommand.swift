@@ -8,14 +8,15 @@ import HybridTime
 struct FindCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "find", abstract: "List operations, or search them by reference and metadata.",
-    discussion: SearchOptions.discussion + """
+    discussion: Help.text(
+      example: "syncpay find --metadata order=17 --order asc",
+      """
+      \(SearchOptions.discussion)
 
-
-      The table has a row for each step. With --format json: one object for each \
-      operation, each on its own line.
-
-      Example: syncpay find --metadata order=17 --order asc
-      """)
+      The table has a row for each posting. With --format json: one object for each operation, \
+      each on its own line.
+      """,
+      page: "API"))
 
   @OptionGroup var reading: ReadOptions
   @OptionGroup var search: SearchOptions
@@ -23,7 +24,7 @@ struct FindCommand: OperatorCommand {
   @Option(help: "desc for the newest first, asc for the oldest first.")
   var order = AccountsEntries.Order.desc
 
-  @Option(help: "Most operations to show.")
+  @Option(help: "The maximum number of operations to show.")
   var limit = 100
 
   func perform() async throws {

@@ -7,12 +7,11 @@ import PlainText
 /// The command `syncpay group`.
 struct GroupCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "group", abstract: "Make up to 64 operations together, or none of them.",
-    discussion: """
-      Example: syncpay group --pay ann,seller,95 --pay ann,fees,5 --currency EUR
-
-      \(OperationOptions.discussion)
-      """)
+    commandName: "group", abstract: "Apply up to 64 operations atomically.",
+    discussion: Help.text(
+      example: "syncpay group --pay ann,seller,95 --pay ann,fees,5 --currency EUR",
+      OperationOptions.discussion,
+      page: "API"))
   /// The most that any node takes in one request.
   private static let fileByteCountMax = 1 << 20
 
@@ -24,11 +23,14 @@ struct GroupCommand: OperatorCommand {
 
   @Option(
     help:
-      "JSON: operations in an array or in lines, or a whole group; - for standard input."
+      """
+      A JSON file with an array of operations, one per line, or a whole group; - for standard \
+      input.
+      """
   )
   var file: String?
 
-  @Option(help: "The currency of each --pay without one; default: USD.")
+  @Option(help: "The currency of each --pay that has none; default: USD.")
   var currency: String?
 
   @Option(help: "Free text.")
@@ -36,7 +38,7 @@ struct GroupCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
+      "A metadata pair. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
   @OptionGroup var date: DateOption
@@ -45,7 +47,7 @@ struct GroupCommand: OperatorCommand {
 
   func validate() throws {
     guard pay.isEmpty != (file == nil) else {
-      throw ValidationError("give either --pay or --file.")
+      throw ValidationError("pass either --pay or --file.")
     }
     guard file == nil || currency == nil else {
       throw ValidationError("--currency is for --pay; in a file each operation has its own.")
@@ -62,7 +64,7 @@ struct GroupCommand: OperatorCommand {
     if case (let name, let day?) = date.field { body = body.setting([name], to: day) }
     let stated = body["transaction_id"]?.text
     guard stated == nil || operation.id ?? stated == stated else {
-      throw ValidationError("--id differs from the file's transaction_id; give only one.")
+      throw ValidationError("--id differs from the file's transaction_id; specify only one.")
     }
     try await operation.make(
       "POST", "/v1/groups", (body.members ?? []).map { ($0.name, $0.value) }, id: stated,

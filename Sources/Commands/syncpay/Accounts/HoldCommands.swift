@@ -1,12 +1,16 @@
 import SyncpayClient
 import ArgumentParser
+import TerminalKit
 import PlainText
 
 /// The command `syncpay hold`.
 struct HoldCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "hold", abstract: "Reserve money for a later capture.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay hold --from ann --to shop --amount 40 --id order-17",
+      OperationOptions.discussion,
+      page: "API"))
 
   @Option(name: .customLong("from"), help: "The account that will pay.")
   var sender: String
@@ -14,7 +18,7 @@ struct HoldCommand: OperatorCommand {
   @Option(name: .customLong("to"), help: "The account that will be paid.")
   var receiver: String
 
-  @Option(help: "The amount to reserve; with --balancing the most, or 'all'.")
+  @Option(help: "The amount to reserve. With --balancing, it is the maximum, and may be 'all'.")
   var amount: String
 
   @Option(help: "The currency; default: USD.", transform: { $0.uppercased() })
@@ -26,12 +30,12 @@ struct HoldCommand: OperatorCommand {
   @Option(help: "Free text.")
   var reference: String?
 
-  @Option(help: "Whose limit lowers the amount: sender, receiver or both.")
+  @Option(help: "Reduce the amount to what the limits of the sender, the receiver or both allow.")
   var balancing: String?
 
   @Option(
     help: ArgumentHelp(
-      "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
+      "A metadata pair. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
   @OptionGroup var force: ForceOption
@@ -55,14 +59,17 @@ struct HoldCommand: OperatorCommand {
 
 /// The hold or the payment that a command concerns.
 struct OriginalName: ParsableArguments {
-  @Argument(help: ArgumentHelp("Its transaction id, or that of its group.", valueName: "original"))
+  @Argument(
+    help: ArgumentHelp(
+      "The transaction id of the hold or payment, or of the group that contains it.",
+      valueName: "original"))
   var original: String
 
-  @Option(help: "Its position in that group, from 0.")
+  @Option(help: "The position of that leg in its group, from 0.")
   var member: UInt8?
 
   func validate() throws {
-    guard !original.isEmpty else { throw ValidationError("give a transaction id.") }
+    guard !original.isEmpty else { throw ValidationError("specify a transaction id.") }
   }
 
   var field: (String, JSONDocument?) { ("member", member.map { .number(String($0)) }) }
@@ -75,7 +82,7 @@ struct StepTexts: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "A pair of texts. Repeatable. It can never be erased.", valueName: "key=value"))
+      "A metadata pair. Repeatable. It can never be erased.", valueName: "key=value"))
   var metadata: [String] = []
 
   func fields() throws -> [(String, JSONDocument?)] {
@@ -98,7 +105,10 @@ struct ForceOption: ParsableArguments {
 struct AdjustCommand: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "adjust", abstract: "Change the amount or the timeout of a hold.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay adjust order-17 --amount 55",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var hold: OriginalName
 
@@ -118,7 +128,7 @@ struct AdjustCommand: OperatorCommand {
 
   func validate() throws {
     guard amount != nil || timeoutSeconds != nil else {
-      throw ValidationError("give --amount or --timeout-seconds.")
+      throw ValidationError("pass --amount or --timeout-seconds.")
     }
   }
 
@@ -138,7 +148,10 @@ struct AdjustCommand: OperatorCommand {
 struct CaptureCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "capture", abstract: "Move money that a hold has reserved.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay capture order-17 --amount 35",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var hold: OriginalName
 
@@ -170,7 +183,10 @@ struct CaptureCommand: OperatorCommand {
 struct VoidCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "void", abstract: "Release what a hold has reserved.",
-    discussion: OperationOptions.discussion)
+    discussion: Help.text(
+      example: "syncpay void order-17",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var hold: OriginalName
   @OptionGroup var texts: StepTexts
@@ -185,12 +201,15 @@ struct VoidCommand: OperatorCommand {
 /// The command `syncpay refund`.
 struct RefundCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "refund", abstract: "Move money back along a payment, a capture or a group.",
-    discussion: OperationOptions.discussion)
+    commandName: "refund", abstract: "Refund a payment, a capture or a group.",
+    discussion: Help.text(
+      example: "syncpay refund shipment-17 --amount 10",
+      OperationOptions.discussion,
+      page: "API"))
 
   @OptionGroup var payment: OriginalName
 
-  @Option(help: "The amount to move back; default: all that remains.")
+  @Option(help: "The amount to refund; default: all that remains.")
   var amount: String?
 
   @OptionGroup var texts: StepTexts
@@ -213,7 +232,10 @@ struct RefundCommand: OperatorCommand {
 struct HoldsCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "holds", abstract: "List the open holds, or show one hold.",
-    discussion: "With --format json: one object per hold, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay holds --account ann",
+      "With --format json: one object per hold, each on its own line.",
+      page: "API"))
   private static let columns = [
     "hold", "member", "state", "sender", "receiver", "amount", "captured", "remaining", "currency",
     "expires",
@@ -228,7 +250,7 @@ struct HoldsCommand: OperatorCommand {
   @Option(help: "Only holds from or to this account.")
   var account: String?
 
-  @Option(help: "Most holds to show.")
+  @Option(help: "The maximum number of holds to show.")
   var limit = 1000
 
   @OptionGroup var reading: ReadOptions

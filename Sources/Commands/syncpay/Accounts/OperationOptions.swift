@@ -9,15 +9,16 @@ import PlainText
 struct OperationOptions: ParsableArguments {
   /// The end of these commands' help.
   static let discussion = """
-    It is sent again with the same id until there is a definite answer, and made at most once.
+    The request is retried with the same id until it has a definite outcome, and is applied at \
+    most once.
 
-    Exit codes: 0 applied; 1 refused or rejected, with the reason; 2 no definite answer in time: \
+    Exit codes: 0 applied; 1 refused or rejected, with the reason; 2 no definite response in time: \
     run the command again with the printed --id; 64 invalid command line.
     """
 
   @OptionGroup var nodes: NodeOptions
 
-  @Option(help: "The transaction id, to send an earlier operation again.")
+  @Option(help: "The transaction id. Pass the same id to retry safely.")
   var id: String?
 
   @Flag(help: "Show what would happen now, and change nothing.")
@@ -62,7 +63,7 @@ extension NodeOptions {
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
       throw CommandFailure(.refused, "it would be " + (await verdict(answer, of: request)))
-    case .undecided(let reason, _): throw CommandFailure(.unreachable, "no answer: \(reason).")
+    case .undecided(let reason, _): throw CommandFailure(.unreachable, "no response: \(reason).")
     }
   }
 

@@ -10,7 +10,7 @@ import PlainText
 struct DateOption: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Its day in the books, such as 2026-11-30; default: today.", valueName: "day"),
+      "The date on which it is booked, such as 2026-11-30; default: today.", valueName: "day"),
     transform: Day.typed)
   var date: Day?
 
@@ -22,10 +22,10 @@ struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
   static let formatOption = "--as"
   static let configuration = CommandConfiguration(
     commandName: "trial-balance", abstract: "Write the trial balance of a period.",
-    discussion: TrialBalanceOptions.discussion + """
-
-      Example: syncpay trial-balance --from 2026-11-01 --through 2026-11-30 --depth 1 --as html
-      """)
+    discussion: Help.text(
+      example: "syncpay trial-balance --from 2026-11-01 --through 2026-11-30 --depth 1 --as html",
+      TrialBalanceOptions.discussion,
+      page: "MonthEnd"))
 
   @OptionGroup var reading: ReadOptions
   @OptionGroup var options: TrialBalanceOptions
@@ -49,7 +49,7 @@ struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
 extension Reader {
   /// Reads all pages of a trial balance.
   fileprivate func trialBalance(_ filters: [(String, String?)]) async throws -> TrialBalance {
-    let unreadable = CommandFailure(.refused, "the node's answer is no trial balance.")
+    let unreadable = CommandFailure(.refused, "the node's response is not a trial balance.")
     var (all, cursor) = ([TrialBalance.Row](), String?.none)
     while true {
       let page = try await get(
@@ -87,15 +87,20 @@ extension Reader {
 struct PeriodCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "period", abstract: "Show which days are closed, and close further ones.",
-    discussion: "The figures of closed days never change.",
+    discussion: Help.text(
+      example: "syncpay period show",
+      "The figures of closed days never change.",
+      page: "MonthEnd"),
     subcommands: [PeriodShow.self, PeriodClose.self], defaultSubcommand: PeriodShow.self)
 }
 
 /// The command `syncpay period show`.
 struct PeriodShow: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show the zone of the books, and the closings.",
-    discussion: "Example: syncpay period show")
+    commandName: "show", abstract: "Show the time zone of the books, and the closed periods.",
+    discussion: Help.text(
+      example: "syncpay period show",
+      page: "MonthEnd"))
 
   @OptionGroup var reading: ReadOptions
 
@@ -114,23 +119,24 @@ struct PeriodShow: OperatorCommand {
 /// The command `syncpay period close`.
 struct PeriodClose: OperatorCommand {
   static let configuration = CommandConfiguration(
-    commandName: "close", abstract: "Close all days up to one, for good.",
-    discussion: """
-      Nothing can be dated into a closed day, and it cannot be opened again. The command shows the \
-      trial balance of the days that it closes, and asks first. If these figures change meanwhile, \
-      nothing is closed.
+    commandName: "close", abstract: "Permanently close all days up to a date.",
+    discussion: Help.text(
+      example: "syncpay period close --through 2026-11-30",
+      """
+      No operation can be dated in a closed period, and it cannot be reopened. The command shows \
+      the trial balance of the days that it closes, and asks for confirmation. If these figures \
+      change meanwhile, nothing is closed.
 
-      Example: syncpay period close --through 2026-11-30
-
-
-      """ + OperationOptions.discussion)
+      \(OperationOptions.discussion)
+      """,
+      page: "MonthEnd"))
 
   @Option(
     help: ArgumentHelp("The last day to close. It must be over.", valueName: "day"),
     transform: Day.typed)
   var through: Day
 
-  @Flag(help: "Do not show the trial balance, and do not ask.")
+  @Flag(help: "Close without showing the trial balance or asking for confirmation.")
   var yes = false
 
   @Option(
@@ -170,7 +176,9 @@ struct PeriodClose: OperatorCommand {
     }
     guard closed.rows != shown.rows else { return }
     show(closed)
-    Terminal.complain("warning: the figures changed just before the closing. These were closed.")
+    Terminal.complain(
+      "warning: the figures changed just before the closing. The figures shown now are the "
+        + "ones that were closed.")
   }
 
   private func close(unchangedSince sequence: UInt64?) async throws {
@@ -205,15 +213,15 @@ struct PeriodClose: OperatorCommand {
       guard first <= through else { return nil }
       if let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) }), today <= through {
         throw CommandFailure(
-          .refused, "\(through) is not over in the zone of the books. Nothing was closed.")
+          .refused, "\(through) is not over in the time zone of the books. Nothing was closed.")
       }
       return try await figures(of: first...through, reader)
     }
     guard let balance else { return nil }
     show(balance)
-    Terminal.note("Close all days through \(through)? This cannot be undone. Answer yes or no.")
+    Terminal.note("Close all days through \(through)? This cannot be undone. Type yes or no.")
     guard ["y", "yes"].contains(NameText.trimmed(readLine() ?? "").lowercased()) else {
-      throw CommandFailure(.refused, "nothing was closed. Answer yes, or say --yes.")
+      throw CommandFailure(.refused, "nothing was closed. Type yes, or pass --yes.")
     }
     return balance
   }

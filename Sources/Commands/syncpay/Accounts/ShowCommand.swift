@@ -7,13 +7,16 @@ import PlainText
 struct ShowCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an operation with its outcome and its entries.",
-    discussion: """
-      Of a hold it also shows the state, and the adjustments, captures, void or expiry that \
-      followed. With --format json these are the members holds and followed_by, and \
+    discussion: Help.text(
+      example: "syncpay show order-17",
+      """
+      For a hold it also shows the state, and the adjustments, captures, void or expiry that \
+      followed. With --format json these are the fields holds and followed_by, and \
       followed_by_complete is false if more may have followed.
 
       Exit codes: 0 it is in the log, applied or rejected; 1 the id is unknown.
-      """)
+      """,
+      page: "API"))
   /// The maximum number of pages of the feed that are searched for what followed a hold.
   private static let pageCountMax = 50
 
@@ -70,7 +73,9 @@ struct ShowCommand: OperatorCommand {
       let names = ["sequence", "transaction_id", "type"] + (members == nil ? [] : ["member"])
       reading.nodes.show(later, columns: names + ["amount", "currency"], ifPresent: ["force"])
     }
-    if !isComplete { Terminal.note("More may have followed; see the entries of its accounts.") }
+    if !isComplete {
+      Terminal.note("More operations may have followed; see the entries of the hold's accounts.")
+    }
   }
 
   /// Returns the applied steps among some events that name one of the holds.

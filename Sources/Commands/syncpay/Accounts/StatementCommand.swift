@@ -13,11 +13,10 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
   static let formatOption = "--as"
   static let configuration = CommandConfiguration(
     commandName: "statement", abstract: "Write the statement of an account for a period.",
-    discussion: StatementOptions.discussion + """
-
-
-      Example: syncpay statement --account alice --from 2026-11-01 --to 2026-12-01 --as camt053
-      """)
+    discussion: Help.text(
+      example: "syncpay statement --account alice --from 2026-11-01 --to 2026-12-01 --as camt053",
+      StatementOptions.discussion,
+      page: "MonthEnd"))
 
   @OptionGroup var reading: ReadOptions
   @OptionGroup var options: StatementOptions
@@ -34,7 +33,7 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
         ("from", days?.lowerBound.description ?? TimeText.exact(period.lowerBound)),
         ("to", days?.upperBound.description ?? TimeText.exact(period.upperBound)),
       ])
-    let unreadable = CommandFailure(.refused, "the node's answer is no statement.")
+    let unreadable = CommandFailure(.refused, "the node's response is not a statement.")
     guard let decimals = found["decimals"]?.integer,
       let currency = Currency(code: options.currency.utf8, exponent: decimals),
       let opening = AccountSums({ found["opening"]?[$0]?.text })

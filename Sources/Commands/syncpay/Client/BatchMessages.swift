@@ -50,7 +50,7 @@ struct BriefItem {
 extension JSONDocument {
   /// The error of an item of a batch response, with its code.
   var reason: String {
-    (self["error"]?.text ?? "the node gives no reason") + " (\(self["code"]?.text ?? ""))"
+    (self["error"]?.text ?? "the node gave no reason") + " (\(self["code"]?.text ?? ""))"
   }
 }
 

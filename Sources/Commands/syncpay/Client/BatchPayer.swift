@@ -52,7 +52,7 @@ struct BatchPayer: Sendable {
   private struct Open {
     let payment: FilePayment
     /// What is known if there will be no definite answer.
-    var reason = "no node answered"
+    var reason = "no node responded"
     /// Nil until there is a definite answer.
     var outcome: FileOutcome?
     var isDone: Bool { outcome != nil }
@@ -160,7 +160,7 @@ struct BatchPayer: Sendable {
     }
     let answer = (try? JSONDocument(parsing: Array(line))) ?? .null
     guard let status = status(of: answer, about: id) else {
-      let reason = "the node's answer is not JSON, or is about another payment"
+      let reason = "the node's response is not JSON, or is about another payment"
       return open.follow(open.tries.note(.failure(NoAnswer(reason: reason))), because: reason)
     }
     let isRepeated = (answer["duplicate"] ?? answer["event"]?["duplicate"])?.bool == true

@@ -14,7 +14,7 @@ extension NodeOptions {
     _ = try addresses()
     let verb = noun == "payment" ? "paid" : "made"
     if isNew {
-      Terminal.note("Transaction id: \(id) (send it again with --id: it is \(verb) once)")
+      Terminal.note("Transaction id: \(id) (to retry, pass it as --id: it is \(verb) only once)")
     }
     let interruption = Interruption.onEnd {
       Terminal.complain(
@@ -35,22 +35,23 @@ extension NodeOptions {
       throw CommandFailure(
         .refused,
         "\(id) was " + (await verdict(answer, of: request))
-          + (isUnchecked ? ". This says nothing of an earlier \(noun) with this id." : ""))
+          + (isUnchecked ? ". An earlier \(noun) with this id may still have been applied." : ""))
     case .undecided(let reason, mayBeMade: false):
       let why =
-        tries == 0 ? "no node answers (\(reason))" : "no node took it in \(tries) tries (\(reason))"
+        tries == 0
+        ? "no node responds (\(reason))" : "no node accepted it in \(tries) attempts (\(reason))"
       throw CommandFailure(
         .unreachable,
         isNew
           ? "the \(noun) was not made: \(why)."
-          : "this command did not make the \(noun): \(why). An earlier one with the id \(id) "
-            + "may have: run it again for a definite answer; it is made at most once.")
+          : "this command did not make the \(noun): \(why). An earlier one with the id "
+            + "\(id) may have: run it again for a definite response; it is made at most once.")
     case .undecided(let reason, mayBeMade: true):
       throw CommandFailure(
         .unreachable,
         """
-        no definite answer after \(tries) tries (\(reason)). The \(noun) may or may not have been \
-        made. Run the same command again with --id \(id): it is made at most once.
+        no definite response after \(tries) attempts (\(reason)). The \(noun) may or may not have \
+        been made. Run the same command again with --id \(id): it is made at most once.
         """)
     }
   }

@@ -36,15 +36,14 @@ struct NodeOptions: ParsableArguments {
   @Option(
     name: .customLong("ca"),
     help: ArgumentHelp(
-      "File with the authorities that issue the nodes' certificates for https (PEM). Also:"
-        + " SYNCPAY_CA.",
+      "A PEM file with the CAs of the nodes' HTTPS certificates. Also: SYNCPAY_CA.",
       valueName: "file"))
   var authorities: String?
 
   @Option(
     name: .customLong("cert"),
     help: ArgumentHelp(
-      "File with this client's certificate for https (PEM). Also: SYNCPAY_CERT.",
+      "File with this client's certificate for HTTPS (PEM). Also: SYNCPAY_CERT.",
       valueName: "file"))
   var certificate: String?
 

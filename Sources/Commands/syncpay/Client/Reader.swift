@@ -53,7 +53,7 @@ struct Reader: Sendable {
       reasons.append("\(node.name): " + (answer.isSuccess ? "not JSON" : answer.sentence))
     }
     throw CommandFailure(
-      .unreachable, "no node answered: " + reasons.joined(separator: "; ") + ".")
+      .unreachable, "no node responded: " + reasons.joined(separator: "; ") + ".")
   }
 }
 

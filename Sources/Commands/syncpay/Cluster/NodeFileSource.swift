@@ -25,7 +25,7 @@ struct NodeFileSource: ParsableArguments {
   func validate() throws {
     guard let nodes else { return }
     guard configs == nil else {
-      throw ValidationError("Give --nodes or --configs: the files decide the number of nodes.")
+      throw ValidationError("Pass --nodes or --configs: the files decide the number of nodes.")
     }
     guard Self.countsBuiltIn.contains(nodes) else {
       throw ValidationError("--nodes must be 1, 3 or 5.")
@@ -98,8 +98,8 @@ struct NodeFileSource: ParsableArguments {
     guard let nodes, nodes != count else { return }
     throw CommandFailure(
       .usage,
-      "\(directory) holds a cluster of \(count), not \(nodes). Leave out --nodes to use it, or give"
-        + " another --directory for a new cluster.")
+      "\(directory) holds a cluster of \(count), not \(nodes). Omit --nodes to use it, or "
+        + "specify another --directory for a new cluster.")
   }
 }
 

@@ -9,15 +9,18 @@ struct AccessCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "access",
     abstract: "Show and set what each client may do.",
-    discussion: """
-      A principal is the name for which a client acts: that of its certificate, or of its API key \
-      ('syncpay keys'). Nobody may do anything that no rule allows. Nodes use the rules if \
+    discussion: Help.text(
+      example: "syncpay access set shop pay=shop/",
+      """
+      A principal is the name that a client authenticates as, with its certificate or its API key \
+      ('syncpay keys'). Anything that no rule allows is denied. Nodes use the rules if \
       http.authentication is optional or required. The first rules are set through a node's \
       administration socket: --node unix:PATH.
 
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
       """,
+      page: "Security"),
     subcommands: [AccessShow.self, AccessSet.self], defaultSubcommand: AccessShow.self)
 }
 
@@ -25,7 +28,10 @@ struct AccessCommand: AsyncParsableCommand {
 struct AccessShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "List the principals and their rules.",
-    discussion: "With --format json: one object per principal, each on its own line.")
+    discussion: Help.text(
+      example: "syncpay access show",
+      "With --format json: one object per principal, each on its own line.",
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -40,21 +46,22 @@ struct AccessSet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "set",
     abstract: "Replace the rules of a principal.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay access set shop pay=shop/ read:balance=shop/",
+      """
       A rule is a role: pay, read:balance, read:events, accounts, open, capture, annotate, force, \
       audit, backup, operate, member, policy, access. The first seven may be limited to accounts: \
       pay=shop/ allows payments from all accounts that begin with 'shop/'. Without rules, the \
       principal and its API keys are removed.
-
-      Example: syncpay access set shop pay=shop/ read:balance=shop/
-      """)
+      """,
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 
   @Argument(help: "The principal.")
   var principal: String
 
-  @Argument(help: ArgumentHelp("What it may do.", valueName: "rule"))
+  @Argument(help: ArgumentHelp("The principal's rules, as ROLE or ROLE=PREFIX.", valueName: "rule"))
   var rules: [String] = []
 
   func perform() async throws {

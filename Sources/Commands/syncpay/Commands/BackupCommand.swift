@@ -18,60 +18,38 @@ struct BackupCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "backup",
     abstract: "Copy a running node's log, up to a checkpoint that a majority has signed.",
-    discussion: """
-      Takes a signed checkpoint that covers everything acknowledged before the command started, \
-      copies the segments up to it over HTTP, cuts off everything after it, verifies every byte \
-      and hash, replays the ledger and compares it with the checkpoint. Only then does the \
-      directory get its final name. Until then it is DIRECTORY.partial and not a valid backup: \
-      'syncpay restore' refuses it. An interrupted run continues where it stopped.
-
-      The backup contains log/ with the segments, checkpoint, trust-policy (the nodes' keys as \
-      this node reports them, or the file given with --policy), and SHA256SUMS for sha256sum -c. \
-      All syncpay-audit commands can read it.
-
-      With --incremental, a backup that is in the directory gets what is new. That is verified by \
-      its hashes and signatures, without a replay. Of the earlier segments, all lengths are \
-      checked, and the hashes of a share that rotates. A damaged one is copied again.
-
-      With --with-state it also saves one node's newest snapshot, with its files of ids and \
-      results, for 'syncpay restore --with-state'. --follow does that daily, and when the saved \
-      state becomes unusable. If only the state cannot be saved, the log is saved and the \
-      command fails.
-
-      A segment that one node cannot send intact is copied from another. Run as root, the command \
-      acts as the directory's owner.
-
-      To s3://BUCKET/PREFIX it uploads what is new, verified by hashes and signatures, and then a \
-      manifest. Nothing there is overwritten or deleted. With --follow it goes on, also through \
-      failures of nodes and of the store. It reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, \
-      AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL, AWS_CA_BUNDLE, AWS_PROFILE, \
-      AWS_WEB_IDENTITY_TOKEN_FILE, AWS_ROLE_ARN and the files in ~/.aws. When it is stopped, it \
-      first uploads what was acknowledged, for at most --timeout.
+    discussion: Help.text(
+      example: "syncpay backup backups/monday --node http://127.0.0.1:5001",
+      """
+      The backup contains everything that was acknowledged before the command started. It is \
+      called DIRECTORY.partial until it is verified, and an interrupted run continues where it \
+      stopped. For s3://BUCKET/PREFIX, the command uses the usual AWS variables and the files in \
+      ~/.aws, and never overwrites or deletes an object.
 
       Exit codes: 0 the backup is complete; 1 it does not match what was signed, or cannot be \
-      written; 2 the node or the store could not be reached; 9 a newer version wrote the log; 64 \
-      invalid command line.
+      written; 2 the node or the object store could not be reached; 9 a newer version wrote the \
+      log; 64 invalid command line.
 
-      Examples:
-        syncpay backup backups/monday --node http://127.0.0.1:5001
+      More examples:
         syncpay backup s3://books/payments --follow --metrics 127.0.0.1:9465
-      """)
+      """,
+      page: "Backups"))
 
   @OptionGroup var nodes: NodeOptions
 
   @Argument(
     help: ArgumentHelp(
-      "s3://BUCKET/PREFIX, or a directory that must not exist yet, unless it is continued.",
+      "s3://BUCKET/PREFIX, or a directory that must be new unless you pass --incremental.",
       valueName: "backup")
   )
   var path: String
 
   @Option(
     help: ArgumentHelp(
-      "Trust policy: whose signatures count (C2SP tlog-policy).", valueName: "file"))
+      "The trust policy with the keys to accept (C2SP tlog-policy).", valueName: "file"))
   var policy: String?
 
-  @Flag(help: "If the directory has a backup, add what is new to it.")
+  @Flag(help: "Add the new events to the backup that the directory already has.")
   var incremental = false
 
   @Flag(help: "With --incremental or a bucket: check and repair all segments and the state.")
@@ -85,13 +63,14 @@ struct BackupCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "With --follow: least time between two uploads; default: 1.", valueName: "seconds"))
+      "With --follow: the minimum number of seconds between two uploads; default: 1.",
+      valueName: "seconds"))
   var interval: Double?
 
   @Option(help: ArgumentHelp("With --follow: serve GET /metrics here.", valueName: "host:port"))
   var metrics: String?
 
-  @Flag(help: "Show a bucket's histories, or a directory's checkpoints, and ask no node.")
+  @Flag(help: "List a bucket's histories or a directory's checkpoints without contacting a node.")
   var list = false
 
   @Flag(help: "With --list: show the backup's members as NUMBER=HOST:PORT instead.")
@@ -122,11 +101,11 @@ struct BackupCommand: OperatorCommand {
       throw ValidationError("--interval and --metrics need --follow.")
     }
     guard (0.01...3600).contains(interval ?? 1) else {
-      throw ValidationError("--interval takes 0.01 to 3600 seconds.")
+      throw ValidationError("--interval must be 0.01 to 3600 seconds.")
     }
     guard list || !members else { throw ValidationError("--members needs --list.") }
     guard !list || !follow && !checkAll && !incremental && !withState else {
-      throw ValidationError("--list makes no backup: give it alone.")
+      throw ValidationError("--list cannot be combined with options that make a backup.")
     }
   }
 
@@ -225,8 +204,8 @@ struct BackupCommand: OperatorCommand {
           + "\(checkpoint.index.rawValue); verified up to its signed checkpoint."
           + (copied.unreadCount == 0
             ? ""
-            : " Of \(ReportText.count(copied.unreadCount, "earlier segment")), only the"
-              + " lengths were checked.")
+            : " For \(ReportText.count(copied.unreadCount, "earlier segment")), only the "
+              + "lengths were checked.")
       )
     }
     try copied.state?.show()
@@ -238,8 +217,8 @@ struct BackupCommand: OperatorCommand {
       .filter(\.isLeader).map(\.name)
     guard leaders.count < 2 else {
       return Terminal.complain(
-        "warning: \(leaders.joined(separator: " and ")) lead, and this backup has the ledger of"
-          + " only one. Run syncpay doctor.")
+        "warning: \(leaders.joined(separator: " and ")) are each a leader, and this backup "
+          + "has the ledger of only one. Run syncpay doctor.")
     }
     for node in nodes {
       _ = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))

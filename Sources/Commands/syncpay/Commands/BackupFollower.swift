@@ -82,7 +82,7 @@ final class BackupFollower: Sendable {
           ($0.failureCount, $0.sequence) = ($0.failureCount + 1, sequence ?? $0.sequence)
         }
         if complaint == nil || line <= .now {
-          Terminal.complain("\(failure.message) It is tried again.\(lagSentence)")
+          Terminal.complain("\(failure.message) Retrying.\(lagSentence)")
           line = .now + Self.intervals.line
         }
         complaint = failure.message
@@ -142,7 +142,7 @@ final class BackupFollower: Sendable {
     state.withLock { $0.pause }?.cancel()
     while state.withLock({ $0.completeAsOf }) < time {
       guard .now < end else {
-        return Terminal.complain("warning: it stops without a last upload.\(lagSentence)")
+        return Terminal.complain("warning: the backup stops without a final upload.\(lagSentence)")
       }
       usleep(10_000)
     }
@@ -171,13 +171,15 @@ final class BackupFollower: Sendable {
     let lag = Date.now.timeIntervalSince1970 - now.completeAsOf
     return [
       family(
-        .gauge, "lag_seconds", "All that was acknowledged so long ago is in the bucket",
+        .gauge, "lag_seconds",
+        "How far the bucket is behind: everything acknowledged earlier than this has "
+          + "been uploaded",
         Int(lag.rounded(.up))),
       family(
-        .gauge, "last_sequence", "The last event in the bucket",
+        .gauge, "last_sequence", "The sequence of the last event in the bucket",
         now.sequence.map(Int.init(clamping:))),
       family(.counter, "requests_total", "Requests to the store", client.requestCount),
-      family(.counter, "failures_total", "Runs that have failed", now.failureCount),
+      family(.counter, "failures_total", "Upload attempts that have failed", now.failureCount),
     ]
   }
 }

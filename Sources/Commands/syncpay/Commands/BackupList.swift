@@ -114,7 +114,7 @@ extension BucketHistory {
     }
     let events = ReportText.count(newest?.checkpoint.lastSequence.rawValue ?? 0, "event")
     Terminal.data(
-      "\(url): \(ReportText.count(segmentCount, "segment")), \(byteCount) bytes, \(events). It has"
-        + " all that was acknowledged before \(time).")
+      "\(url): \(ReportText.count(segmentCount, "segment")), \(byteCount) bytes, "
+        + "\(events). It contains everything that was acknowledged before \(time).")
   }
 }

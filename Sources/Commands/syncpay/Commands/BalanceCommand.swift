@@ -9,22 +9,23 @@ struct BalanceCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "balance",
     abstract: "Show the balances of accounts.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay balance alice bob",
+      """
       Without an argument: all accounts. Amounts are printed with the digits that the node sent. \
       The available amount is the balance without the money that holds have reserved.
 
       A balance includes everything that was acknowledged before the request, whichever node \
-      answers. Without a majority no node can guarantee that; --consistency local then shows the \
+      responds. Without a majority no node can guarantee that; --consistency local then shows the \
       node's own state.
 
       With --format json: one object per balance, each on its own line.
-
-      Example: syncpay balance alice bob
-      """)
+      """,
+      page: "API"))
 
   @OptionGroup var nodes: NodeOptions
 
-  @Option(help: "How recent the answer must be: linearizable or local.")
+  @Option(help: "How recent the response must be: linearizable or local.")
   var consistency: Consistency = .linearizable
 
   @Option(help: "Only balances in this currency.", transform: { $0.uppercased() })

@@ -33,7 +33,7 @@ struct CertificateDirectory {
     else {
       throw CommandFailure(
         .refused,
-        "\(certificatePath(authority.rawValue)) is not the certificate of a cluster's authority.")
+        "\(certificatePath(authority.rawValue)) is not the certificate of a cluster's CA.")
     }
     return (read, cluster)
   }
@@ -65,7 +65,7 @@ struct CertificateDirectory {
       let existing = try Set(names()).intersection(["\(name).crt", "\(name).key"])
       guard existing.isEmpty else {
         throw CommandFailure(
-          .refused, "\(existing.sorted().map(file).joined(separator: " and ")) exists already.")
+          .refused, "\(existing.sorted().map(file).joined(separator: " and ")) already exists.")
       }
     }
     do throws(FileError) {

@@ -10,12 +10,15 @@ struct ClockCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "clock",
     abstract: "Show the nodes' clocks, or set the log's time back to them.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay clock",
+      """
       'syncpay clock' without a subcommand shows the clocks.
 
-      Exit codes: 0 all nodes answer and are synchronized, or the step is done; 1 otherwise; 2 no \
-      node answers.
+      Exit codes: 0 all nodes respond and are synchronized, or 'clock step' succeeded; 1 \
+      otherwise; 2 no node responds.
       """,
+      page: "Nodes"),
     subcommands: [ClockShow.self, ClockStep.self], defaultSubcommand: ClockShow.self)
 }
 
@@ -24,7 +27,9 @@ struct ClockStep: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "step",
     abstract: "Set the log's time back to the clocks, if a wrong clock has put it ahead.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay clock step",
+      """
       Payments are refused while the log's hybrid time is ahead of the clocks of a majority of the \
       voters. This happens if a clock was far ahead and has been corrected. Payments are accepted \
       again when the clocks have caught up; this command avoids the wait. It writes the beginning \
@@ -32,7 +37,8 @@ struct ClockStep: OperatorCommand {
       whatever its time. If the log is not ahead, nothing is done.
 
       Correct the wrong clock first: 'syncpay clock' shows it.
-      """)
+      """,
+      page: "Troubleshoot"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -54,19 +60,16 @@ struct ClockShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show",
     abstract: "Show the nodes' clocks, their sources, and how far they are apart.",
-    discussion: """
-      The output has three tables. Tracking (like chronyc tracking): each node's status, \
-      correction, error bound, measured rates, and the seconds until no source confirms the clock \
-      any more. Sources (like chronyc sources): the sources that each node compares its clock \
-      with, and whether each is used: * selected, + correct but not combined, x falseticker, ? not \
-      usable now, - not needed. Offsets between nodes: each node's measurement of every other \
-      node's raw clock. A node is reported as the outlier if most other nodes measure an offset \
-      greater than the measurement errors. With three nodes or more, the offsets around each loop \
-      of three nodes are added. A sum greater than the noise is not caused by a clock, but by an \
-      asymmetric network path.
+    discussion: Help.text(
+      example: "syncpay clock show",
+      """
+      It shows each node's correction and error bound, its time sources, and the offsets that the \
+      nodes measure between each other. Sources are marked as in chronyc: * selected, + correct \
+      but not combined, x falseticker, ? not usable now, - not needed.
 
-      Exit codes: 0 all nodes answer and are synchronized; 1 not all; 2 no node answers.
-      """)
+      Exit codes: 0 all nodes respond and are synchronized; 1 some are not; 2 no node responds.
+      """,
+      page: "Nodes"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -82,7 +85,7 @@ struct ClockShow: OperatorCommand {
     case .table: show(clocks, matrix, refusals)
     }
     guard clocks.contains(where: \.isReachable) else {
-      throw CommandFailure(.unreachable, "no node answers.")
+      throw CommandFailure(.unreachable, "no node responds.")
     }
     let bad = clocks.filter { $0.status != "synchronized" }
     guard bad.isEmpty else {
@@ -96,9 +99,9 @@ struct ClockShow: OperatorCommand {
   /// Events that the node refused because of their stamps, as sentences.
   private static func refusals(_ report: NodeReport) -> [String] {
     (report.status?["stamps_refused"]?.elements ?? []).map { refused in
-      "\(report.name) has refused \(refused["count"]?.text ?? "?") events of"
-        + " \(refused["node"]?.text ?? "?"), "
-        + "stamped up to \(ClockUnits.time(refused["ahead_max"])) ahead of its clock."
+      "\(report.name) has refused \(refused["count"]?.text ?? "?") events of "
+        + "\(refused["node"]?.text ?? "?"), with timestamps up to "
+        + "\(ClockUnits.time(refused["ahead_max"])) ahead of its clock."
     }
   }
 

@@ -13,7 +13,9 @@ struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
     abstract: "Run a cluster on this machine.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay cluster start --strict",
+      """
       Runs one process for each file node*.json of --configs. Each node has a pid file and a log \
       in --directory (run/node1.pid, run/node1.log). Its data directory is set in its file, \
       relative to the directory in which the command is run.
@@ -26,6 +28,7 @@ struct ClusterCommand: AsyncParsableCommand {
       Signals are sent only to the node that holds the lock of the data directory, or that was \
       started for it. Commands that change one cluster wait for each other.
       """,
+      page: "Start"),
     subcommands: [
       ClusterStart.self, ClusterStop.self, ClusterStatus.self, ClusterRestart.self,
       ClusterKill.self, ClusterFinalize.self,
@@ -99,7 +102,7 @@ struct ClusterOptions: ParsableArguments {
       do throws(FileError) { lock = try DirectoryLock(withoutFile: directory) } catch {
         guard DirectoryLock.isTaken(error) else { throw CommandFailure(.refused, "\(error).") }
         guard ContinuousClock.now < deadline else {
-          throw CommandFailure(.refused, "another command still works in \(directory).")
+          throw CommandFailure(.refused, "another command is still working in \(directory).")
         }
         try await Task.sleep(for: .milliseconds(50))
         continue
@@ -117,26 +120,29 @@ struct ClusterStart: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "start",
     abstract: "Start the nodes and wait until they are ready.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay cluster start",
+      """
       The nodes run in their own sessions and keep running after this command ends. It returns \
-      when every node answers and a leader is elected. It fails if a node is already running. If a \
-      node ends during the start, the end of its log is shown, the nodes started by this command \
+      when every node responds and a leader is elected. It fails if a node is already running. If \
+      a node ends during the start, the end of its log is shown, the nodes started by this command \
       are stopped, and the exit code is that of the node.
 
-      With --only NODE, only that node is started; the command returns when it answers.
-      """)
+      With --only NODE, only that node is started; the command returns when it responds.
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
   @Option(help: ArgumentHelp("Start only this node, by name or number.", valueName: "node"))
   var only: String?
 
-  @Flag(help: "Then set the rules of 'syncpay policy strict'. They stay for later starts.")
+  @Flag(help: "Also set the rules of 'syncpay policy strict', which persist across restarts.")
   var strict = false
 
   func validate() throws {
     guard !strict || only == nil else {
-      throw ValidationError("--strict is for the start of all nodes.")
+      throw ValidationError("--strict cannot be combined with --only.")
     }
   }
 
@@ -184,11 +190,14 @@ struct ClusterStop: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "stop",
     abstract: "Stop the nodes.",
-    discussion: """
-      Sends SIGTERM. A node then answers or refuses its pending requests, flushes its data and \
+    discussion: Help.text(
+      example: "syncpay cluster stop",
+      """
+      Sends SIGTERM. A node then completes or refuses its pending requests, flushes its data and \
       ends. A node that is still running after --grace seconds is killed, with a warning. It is \
       not an error if a node is not running.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -207,7 +216,7 @@ struct ClusterStop: OperatorCommand {
         Terminal.complain(
           "warning: \(file.name) did not end within \(options.grace) s and was killed.")
       } else {
-        options.show(file, running.contains(file.name) ? "stopped" : "did not run")
+        options.show(file, running.contains(file.name) ? "stopped" : "was not running")
       }
     }
     guard alive.isEmpty else {
@@ -222,11 +231,14 @@ struct ClusterStatus: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
     abstract: "Show the processes of the cluster.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay cluster status",
+      """
       One row per node file: its process, address, state and data directory.
 
-      Exit codes: 0 all nodes run and answer; 1 some do; 2 none do.
-      """)
+      Exit codes: 0 all nodes run and respond; 1 some do; 2 none do.
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -267,10 +279,13 @@ struct ClusterRestart: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "restart",
     abstract: "Stop one node and start it again.",
-    discussion: """
-      Checks the program and the node's settings first. Returns when the node answers. A node that \
-      does not run is started.
-      """)
+    discussion: Help.text(
+      example: "syncpay cluster restart node2",
+      """
+      Checks the program and the node's settings first. Returns when the node responds. A node \
+      that does not run is started.
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -299,9 +314,10 @@ struct ClusterKill: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "kill",
     abstract: "Kill one node (SIGKILL), to test that the cluster survives.",
-    discussion: """
-      Kills only the process that runs on the node's data directory.
-      """)
+    discussion: Help.text(
+      example: "syncpay cluster kill node2",
+      "Kills only the process that runs on the node's data directory.",
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -312,7 +328,7 @@ struct ClusterKill: OperatorCommand {
     let cluster = try options.cluster()
     let file = try cluster.files.named(node)
     guard let pid = await cluster.kill(file) else {
-      throw CommandFailure(.refused, "\(file.name) does not run.")
+      throw CommandFailure(.refused, "\(file.name) is not running.")
     }
     options.show(file, "killed", pid: pid)
   }

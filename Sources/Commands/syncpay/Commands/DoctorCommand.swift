@@ -10,19 +10,22 @@ struct DoctorCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor",
     abstract: "Check a cluster, and say what to fix.",
-    discussion: """
-      Checks members, versions, disks, the time of a flush, the log, clocks, certificates, who \
-      may use the nodes, the age of the last backup, the rules of accounts, and the index. It \
-      needs the role operate. With --format json: one object for each finding, with check, level, \
-      node, finding and cure.
+    discussion: Help.text(
+      example: "syncpay doctor",
+      """
+      Checks members, versions, disks, flush latency, the log, clocks, certificates, who may use \
+      the nodes, the age of the last backup, the rules of accounts, and the index. It needs the \
+      role operate. With --format json: one object for each finding, with check, level, node, \
+      finding and cure.
 
       Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
-      answers.
-      """)
+      responds.
+      """,
+      page: "Troubleshoot"))
 
   @OptionGroup var nodes: NodeOptions
 
-  @Flag(help: "Exit with 1 also after a warning.")
+  @Flag(help: "Exit with status 1 for warnings too.")
   var strict = false
 
   func perform() async throws {
@@ -43,7 +46,7 @@ struct DoctorCommand: OperatorCommand {
     }
     let count = findings.count { strict || $0.isProblem }
     guard count == 0 else {
-      throw CommandFailure(.refused, "\(ReportText.count(count, "thing")) to mend.")
+      throw CommandFailure(.refused, "\(ReportText.count(count, "thing")) to fix.")
     }
   }
 

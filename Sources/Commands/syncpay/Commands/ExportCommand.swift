@@ -18,28 +18,29 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
   static let configuration = CommandConfiguration(
     commandName: "export",
     abstract: "Write all payments as CSV or NDJSON.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay export --account alice --from 2026-12-01 > december.csv",
+      """
       Writes the applied payments to standard output, oldest first, with the columns that 'pay \
       --file' reads, and the time, sequence and node of each. It includes every payment that was \
       acknowledged before the command started.
 
       If it ends early, it prints the cursor that continues it. --timeout is the limit for each \
       page.
-
-      Example: syncpay export --account alice --from 2026-12-01 > december.csv
-      """)
+      """,
+      page: "PaymentFiles"))
 
   @OptionGroup var nodes: NodeOptions
 
   @OptionGroup var filter: TransactionFilter
 
-  @Option(help: "Form of the output: csv or ndjson.")
+  @Option(help: "Output format: csv or ndjson.")
   var output: FileForm = .csv
 
   @Option(help: "Continue an earlier export at this cursor.")
   var cursor: String?
 
-  @Flag(help: "In CSV, put no apostrophe before texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
   var rawText = false
 
   @Flag(help: "Add the column value_date.")
@@ -50,7 +51,7 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
 
   func validate() throws {
     guard nodes.format == .table else {
-      throw ValidationError("--output csv or --output ndjson chooses the form.")
+      throw ValidationError("choose the format with --output csv or --output ndjson.")
     }
   }
 
@@ -112,10 +113,11 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
       Terminal.note("warning: \(forcedCount) of them were forced; --force-column shows which.")
     }
     if !dates, datedCount > 0 {
-      Terminal.note("warning: the value dates of \(datedCount) are left out; --dates adds them.")
+      Terminal.note("warning: the value dates of \(datedCount) are omitted; --dates adds them.")
     } else if dates, datedCount < count {
       Terminal.note(
-        "warning: \(count - datedCount) have no value date. Paid again, they belong to that day.")
+        "warning: \(count - datedCount) have no value date. If you import this file, they "
+          + "are booked on the day of the import.")
     }
   }
 

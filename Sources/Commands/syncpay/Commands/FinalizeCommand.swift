@@ -9,18 +9,20 @@ import PlainText
 struct ClusterFinalize: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "finalize",
-    abstract: "End an upgrade: raise the log's feature level. Works with any cluster.",
-    discussion: """
-      Until then an upgraded node can go back to its earlier version. Afterwards it cannot, and \
-      nodes of a lower level are refused. All members must be upgraded and running; otherwise the \
-      refusal names one that is not. The client needs the role policy. It is safe to repeat the \
-      command. 'syncpay status' shows the levels.
+    abstract: "Finish an upgrade by raising the log's feature level.",
+    discussion: Help.text(
+      example: "syncpay cluster finalize --node http://10.0.0.1:5001",
+      """
+      It works with any cluster, local or not. Until you run it, an upgraded node can go back to \
+      its earlier version. Afterwards it cannot, and nodes of a lower level are refused. All \
+      members must be upgraded and running; otherwise the refusal names one that is not. The \
+      client needs the role policy. It is safe to repeat the command. 'syncpay status' shows the \
+      levels.
 
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
-
-      Example: syncpay cluster finalize --node http://10.0.0.1:5001
-      """)
+      """,
+      page: "Upgrading"))
 
   @OptionGroup var nodes: NodeOptions
 

@@ -13,12 +13,15 @@ struct KeysCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keys",
     abstract: "Create, list and revoke API keys.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay keys create shop --days 90",
+      """
       A client sends its key with every request: 'Authorization: Bearer KEY'. The commands of \
       syncpay take it from SYNCPAY_API_KEY. The cluster stores only its SHA-256.
 
       Exit codes: as for 'syncpay access'.
       """,
+      page: "Security"),
     subcommands: [KeysCreate.self, KeysList.self, KeysRevoke.self],
     defaultSubcommand: KeysList.self)
 }
@@ -28,12 +31,13 @@ struct KeysCreate: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "create",
     abstract: "Create an API key for a principal, and print it.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay keys create shop --days 90",
+      """
       The key is printed once, and cannot be shown again. The principal needs rules first: see \
       'syncpay access set'.
-
-      Example: syncpay keys create shop --days 90
-      """)
+      """,
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -78,7 +82,10 @@ struct KeysCreate: OperatorCommand {
 struct KeysList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List the API keys.",
-    discussion: "Nobody can show the secret of a key again.")
+    discussion: Help.text(
+      example: "syncpay keys list",
+      "The list has only the keys' ids, because secrets cannot be shown again.",
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -93,10 +100,13 @@ struct KeysRevoke: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "revoke",
     abstract: "Revoke an API key.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay keys revoke 5f0c1e7ab3d94c26",
+      """
       Nodes refuse it as soon as they have applied the change. A node that has known no leader for \
       5 seconds refuses all keys.
-      """)
+      """,
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 

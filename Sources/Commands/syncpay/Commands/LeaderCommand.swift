@@ -9,11 +9,14 @@ struct LeaderCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "leader",
     abstract: "Show the leader, or transfer the leadership.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay leader show",
+      """
       Exit codes: 0 done; 1 refused, with the cluster's reason, or no leader is known; 2 no node \
       could be reached, or it is not known whether the request was carried out; 64 invalid command \
       line.
       """,
+      page: "Maintain"),
     subcommands: [LeaderShow.self, LeaderTransfer.self],
     defaultSubcommand: LeaderShow.self)
 }
@@ -23,11 +26,14 @@ struct LeaderShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show",
     abstract: "Show the leader and its term.",
-    discussion: """
-      The leader itself is asked if it can be reached.
+    discussion: Help.text(
+      example: "syncpay leader show",
+      """
+      The leader itself is queried if it can be reached.
 
-      With --format json: the node's complete answer to GET /v1/leader.
-      """)
+      With --format json: the node's complete response to GET /v1/leader.
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -50,13 +56,14 @@ struct LeaderTransfer: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "transfer",
     abstract: "Transfer the leadership to another voter.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay leader transfer --to 2",
+      """
       The new leader is the given node, or the one with the longest log. Payments wait during the \
       transfer, and none is lost. If the target is running, this takes much less time than an \
       election.
-
-      Example: syncpay leader transfer --to 2
-      """)
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -70,7 +77,7 @@ struct LeaderTransfer: OperatorCommand {
 
   func perform() async throws {
     guard let to else {
-      return try await nodes.carryOut(Self.request(to: nil), "the leader has handed over")
+      return try await nodes.carryOut(Self.request(to: nil), "the leadership was transferred")
     }
     let number = try await nodes.resolve(to)
     try await nodes.carryOut(Self.request(to: number), "node \(number.value) leads")

@@ -10,7 +10,9 @@ struct MembersCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "members",
     abstract: "Show and change the members of the cluster.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members list",
+      """
       Every change is an event in the log, agreed by a majority. A new node joins as a learner: it \
       receives the log, but has no vote. When it has caught up, it can be promoted to a voter. A \
       node's number is never used twice: a node that lost its disk returns under a new number.
@@ -22,6 +24,7 @@ struct MembersCommand: AsyncParsableCommand {
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
       """,
+      page: "Maintain"),
     subcommands: [
       MembersList.self, MembersAdd.self, MembersPromote.self, MembersDemote.self,
       MembersRemove.self, MembersReplace.self, MembersRotateKey.self,
@@ -61,7 +64,7 @@ enum MemberReference: ExpressibleByArgument, Equatable, Sendable {
       }
       guard numbers.count == 1 else {
         throw CommandFailure(
-          .refused, "\(numbers.count) members are called '\(name)'; give the number.".printable)
+          .refused, "\(numbers.count) members are called '\(name)'; specify the number.".printable)
       }
       return number
     }
@@ -112,13 +115,16 @@ struct MembersList: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "list",
     abstract: "Show the members, their roles and how much of the log each has.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members list",
+      """
       Roles: voter, learner, and outgoing for a voter that leaves while the change is in progress. \
       MATCH is the highest index known to be on the node's disk; LAG is the number of batches that \
-      it lacks. Only the leader knows them, so it is asked if it can be reached.
+      it lacks. Only the leader knows them, so it is queried if it can be reached.
 
-      With --format json: the node's complete answer to GET /v1/members.
-      """)
+      With --format json: the node's complete response to GET /v1/members.
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -155,13 +161,14 @@ struct MembersAdd: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "add",
     abstract: "Add a new node as a learner.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members add 4 --peer 10.0.0.4:6001 --client 10.0.0.4:5001",
+      """
       The node may be started before or after this command, with cluster.join = true, an empty \
       data directory, and a number greater than every number that was ever used in this cluster. \
       It receives the log from its first batch.
-
-      Example: syncpay members add 4 --peer 10.0.0.4:6001 --client 10.0.0.4:5001
-      """)
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -189,12 +196,13 @@ struct MembersPromote: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "promote",
     abstract: "Promote a learner that has caught up to a voter.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members promote 4 --timeout 600",
+      """
       Repeats the request until --timeout while the learner has not caught up, so that a script \
       can add and promote a node in two lines.
-
-      Example: syncpay members promote 4 --timeout 600
-      """)
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -211,11 +219,10 @@ struct MembersDemote: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "demote",
     abstract: "Demote a voter to a learner.",
-    discussion: """
-      The node continues to receive the log and to answer clients, but has no vote.
-
-      Example: syncpay members demote 4
-      """)
+    discussion: Help.text(
+      example: "syncpay members demote 4",
+      "The node continues to receive the log and to serve clients, but has no vote.",
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -232,13 +239,14 @@ struct MembersRemove: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "remove",
     abstract: "Remove a node from the cluster, whatever its role.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members remove 3",
+      """
       The leader can be removed too: it transfers the leadership when the change is committed. A \
       removed node keeps its files and accepts no more payments; stop it. Its number is never used \
       again.
-
-      Example: syncpay members remove 3
-      """)
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -255,12 +263,13 @@ struct MembersReplace: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "replace",
     abstract: "Replace a voter by a learner that has caught up.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay members replace 3 --with 4",
+      """
       This is a single change, so the number of voters stays the same throughout. The old node may \
       be down.
-
-      Example: syncpay members replace 3 --with 4
-      """)
+      """,
+      page: "Maintain"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -283,17 +292,18 @@ struct MembersRotateKey: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate-key",
     abstract: "Give a member a new key for signing the log.",
-    discussion: """
-      The node makes the key itself, so the request goes to that node: give its URL or its \
+    discussion: Help.text(
+      example: "syncpay members rotate-key 3",
+      """
+      The node makes the key itself, so the request goes to that node: specify its URL or its \
       administration socket with --node if it is not found. From then on, only checkpoints that it \
       signs with the new key count. It deletes the old key when a majority has signed the change. \
       Earlier trust policies stay valid: the signed changes of members lead from them to the new \
       key.
 
       The key that identifies the node does not change. If it was stolen, replace the member.
-
-      Example: syncpay members rotate-key 3
-      """)
+      """,
+      page: "Security"))
 
   @OptionGroup var nodes: NodeOptions
 

@@ -13,15 +13,16 @@ struct PKICommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "pki",
     abstract: "Make the certificates for TLS between nodes, and with clients.",
-    discussion: """
-      'init' creates the authorities of one cluster, 'issue' the certificates of one node. The \
-      authorities' keys are needed only to issue and renew: keep them away from the nodes.
+    discussion: Help.text(
+      example: "syncpay pki init pki --cluster payments && syncpay pki issue pki 1",
+      """
+      'init' creates the CAs of one cluster, 'issue' the certificates of one node. The CAs' keys \
+      are needed only to issue and renew: keep them away from the nodes.
 
-      Exit codes: 0 done; 1 a file cannot be read or written, or exists already; 64 invalid \
+      Exit codes: 0 done; 1 a file cannot be read or written, or already exists; 64 invalid \
       command line.
-
-      Example: syncpay pki init pki --cluster payments && syncpay pki issue pki 1
       """,
+      page: "Security"),
     subcommands: [PKIInit.self, PKIIssue.self, PKIRenew.self, PKIShow.self])
 
   /// The present second, since 1970.
@@ -40,7 +41,7 @@ struct PKICommand: AsyncParsableCommand {
     let (wanted, limit) = (validity(days: days), authority.own.certificate.validity.upperBound)
     guard limit > now else {
       throw CommandFailure(
-        .refused, "the authority has expired: create a new one in another directory (pki init).")
+        .refused, "the CA has expired: create a new one in another directory (pki init).")
     }
     return wanted.lowerBound...min(wanted.upperBound, limit)
   }
@@ -70,21 +71,22 @@ struct PKICommand: AsyncParsableCommand {
 struct PKIInit: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "init",
-    abstract: "Create the authorities of a cluster.",
-    discussion: """
+    abstract: "Create the CAs of a cluster.",
+    discussion: Help.text(
+      example: "syncpay pki init pki --cluster payments",
+      """
       Every node needs peer-ca.crt, and every client that uses https needs client-ca.crt. Only \
       'issue' and 'renew' need the two keys.
+      """,
+      page: "Security"))
 
-      Example: syncpay pki init pki --cluster payments
-      """)
-
-  @Argument(help: "The directory of the authorities' files; created if missing.")
+  @Argument(help: "The directory of the CAs' files; created if missing.")
   var directory: String
 
   @Option(help: "The cluster's name, as in the setting cluster.name.")
   var cluster = "syncpay"
 
-  @Option(help: "For how many days the authorities are valid.")
+  @Option(help: "For how many days the CAs are valid.")
   var days = 3650
 
   func validate() throws {
@@ -115,7 +117,7 @@ struct CertificateHolder: ParsableArguments {
 
   func validate() throws {
     guard (number == nil) != (client == nil) else {
-      throw ValidationError("Give a node's number, or --client with a name.")
+      throw ValidationError("Specify a node's number, or --client with a name.")
     }
     guard number != 0 else { throw ValidationError("A node's number is at least 1.") }
     guard let client else { return }
@@ -147,7 +149,9 @@ struct PKIIssue: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "issue",
     abstract: "Create the certificates and keys of a node.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay pki issue pki 1 --host 10.0.0.1 --host node1.example.net",
+      """
       Copy nodeN.crt, nodeN.key and peer-ca.crt to the node, and name them in its settings \
       peer.certificate, peer.key and peer.ca.
 
@@ -155,10 +159,9 @@ struct PKIIssue: OperatorCommand {
       http.key. Clients then use https and trust client-ca.crt.
 
       With --client instead of a number: client-NAME.crt and client-NAME.key, for a client of \
-      nodes that demand certificates (http.client_ca).
-
-      Example: syncpay pki issue pki 1 --host 10.0.0.1 --host node1.example.net
-      """)
+      nodes that require certificates (http.client_ca).
+      """,
+      page: "Security"))
 
   @Argument(help: "The directory that 'pki init' created.")
   var directory: String
@@ -200,11 +203,10 @@ struct PKIRenew: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "renew",
     abstract: "Replace the certificates and keys of a node by new ones.",
-    discussion: """
-      Copy the files to the node. It uses them within some seconds, without a restart.
-
-      Example: syncpay pki renew pki 1
-      """)
+    discussion: Help.text(
+      example: "syncpay pki renew pki 1",
+      "Copy the files to the node. It uses them within some seconds, without a restart.",
+      page: "Security"))
 
   @Argument(help: "The directory that 'pki init' created.")
   var directory: String
@@ -234,9 +236,11 @@ struct PKIShow: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "show",
     abstract: "Show whom certificates identify, and until when they are valid.",
-    discussion: "Example: syncpay pki show pki/*.crt")
+    discussion: Help.text(
+      example: "syncpay pki show pki/*.crt",
+      page: "Security"))
 
-  @Argument(help: "Files with certificates in PEM form; '-' is standard input.")
+  @Argument(help: "Files with certificates in PEM format; '-' is standard input.")
   var files: [String]
 
   @Option(help: "Output format: table or json.")
@@ -250,7 +254,7 @@ struct PKIShow: OperatorCommand {
     for path in files {
       guard let list = Certificate.list(pem: try CertificateDirectory.text(path)), !list.isEmpty
       else {
-        throw CommandFailure(.refused, "\(path) holds no certificate in PEM form.")
+        throw CommandFailure(.refused, "\(path) holds no certificate in PEM format.")
       }
       for certificate in list {
         let days = (certificate.validity.upperBound - PKICommand.now) / 86_400

@@ -9,39 +9,34 @@ import PlainText
 struct PayCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "pay",
-    abstract: "Make a payment, or those of a file.",
-    discussion: """
-      The amount is sent as typed, never converted to a binary floating-point number.
+    abstract: "Make a payment, or all payments of a file.",
+    discussion: Help.text(
+      example: "syncpay pay --from alice --to bob --amount 150.75",
+      """
+      The request is retried at all nodes with the same transaction id until --timeout, so the \
+      payment is made only once. The amount is sent exactly as typed.
 
-      The command creates the payment's transaction id unless --id gives one. Every try uses the \
-      same id, so the payment is made only once however often it is sent. If a node does not \
-      answer or has no majority, the payment is sent to the next node. After each round over the \
-      nodes there is a growing pause (50 ms doubling to 1 s, half of it random; a node's \
-      Retry-After is respected), until --timeout.
-
-      With --file, the payments of a file are made, thousands in each request. It is CSV with a \
-      header line (transaction_id, sender, receiver, amount, currency, reference; in any order), \
-      or JSON. The whole file is read first: if something in it is ambiguous, nothing is paid. The \
-      lines that were refused are printed, with the reason. Run the command again after an \
-      interruption: no payment is made twice, because each has its id. If the file has no ids, \
-      --ids NAME first writes a copy with ids, FILE.with-ids, and pays that; use the copy from \
-      then on. --timeout is the limit for each request. PaymentFiles.md says how files are read. \
-      For the history of another ledger use 'syncpay import'.
+      --file takes CSV, JSON or ISO 20022 pain.001. The whole file is checked first, and nothing \
+      is paid if anything is ambiguous. After an interruption, run the same command again: no \
+      payment is made twice. --timeout then applies to each request. For the history of another \
+      ledger, use 'syncpay import'.
 
       Exit codes: 0 the payment is on stable storage on a majority; 1 refused or rejected, with \
-      the reason; 2 no definite answer in time: run the command again with the printed --id; 64 \
-      the command line is invalid, or the file is ambiguous or cannot be read; 74 made, but \
+      the reason; 2 no definite response in time: run the command again with the printed --id; 64 \
+      the command line is invalid, or the file is ambiguous or cannot be read; 74 paid, but \
       standard output could not be written.
 
-      Examples: syncpay pay --from alice --to bob --amount 150.75
+      More examples:
         syncpay pay --file salaries.csv --ids salaries-2026-12
         syncpay pay --file payouts.csv --from shop --column receiver=Payee --dry-run
-      """)
+      """,
+      page: "PaymentFiles"))
 
   @OptionGroup var nodes: NodeOptions
 
   @Option(
-    name: .customLong("from"), help: "The account that pays; with --file, where it names none.")
+    name: .customLong("from"),
+    help: "The account that pays. With --file, it is the default for rows without a sender.")
   var sender: String?
 
   @Option(name: .customLong("to"), help: "The account that is paid.")
@@ -50,20 +45,26 @@ struct PayCommand: OperatorCommand {
   @Option(parsing: .unconditional, help: "The amount in digits: 150.75.")
   var amount: String?
 
-  @Option(help: "The currency's code; default: USD. With --file, where it names none.")
+  @Option(
+    help: "The currency's code; default: USD. With --file, it is the default for rows without one.")
   var currency: String?
 
-  @Option(help: "The transaction id, to send an earlier payment again.")
+  @Option(help: "The transaction id. Pass the same id to retry safely.")
   var id: String?
 
   @Option(help: "A text stored with the payment.")
   var reference: String?
 
   @Option(
-    help: "Pay less if the sender lacks money or the receiver room; --amount may then be 'all'.")
+    help: """
+      Reduce the amount to what the limits of the sender, the receiver or both allow. --amount \
+      may then be 'all'.
+      """)
   var balancing: Balancing?
 
-  @Option(help: ArgumentHelp("A pair stored with the payment. Repeatable.", valueName: "key=value"))
+  @Option(
+    help: ArgumentHelp(
+      "A metadata pair stored with the payment. Repeatable.", valueName: "key=value"))
   var metadata: [String] = []
 
   @Option(help: "Make the payments of this file; - for standard input.")
@@ -83,15 +84,15 @@ struct PayCommand: OperatorCommand {
       guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }), balancing == nil,
         metadata.isEmpty, date.date == nil, !force.force
       else {
-        throw ValidationError("with --file, the file says what is paid.")
+        throw ValidationError("--file cannot be combined with the options of a single payment.")
       }
       return
     }
     if let option = fileOptions.given {
-      throw ValidationError("\(option) is for payments of a --file.")
+      throw ValidationError("\(option) can only be used with --file.")
     }
     guard sender != nil, receiver != nil, let amount else {
-      throw ValidationError("name --from, --to and --amount, or a --file.")
+      throw ValidationError("pass --from, --to and --amount, or --file.")
     }
     guard !amount.hasPrefix("-") else {
       throw ValidationError("the amount must be positive; to pay back, swap --from and --to.")

@@ -99,7 +99,7 @@ struct PayFile: Sendable {
     do {
       findings = try await nodes.withClient { client in
         let view: ClusterView = try await brief.reach(client)
-        guard !view.nodes.isEmpty else { throw CommandFailure(.unreachable, "no node answered.") }
+        guard !view.nodes.isEmpty else { throw CommandFailure(.unreachable, "no node responded.") }
         let reader: Reader = Reader(
           client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
         var sender: FileSender = FileSender(reader, hasDates: file.hasDates)
@@ -147,8 +147,8 @@ struct PayFile: Sendable {
     guard tally.undecided == 0 else {
       throw CommandFailure(
         .unreachable,
-        "payments without a definite answer: \(tally.undecided). The rest of the file was not sent."
-          + " Run the same command again: no payment is made twice.")
+        "payments without a definite response: \(tally.undecided). The rest of the file "
+          + "was not sent. Run the same command again: no payment is made twice.")
     }
     guard tally.refused == 0 else {
       let word =

@@ -10,13 +10,16 @@ struct PolicyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "policy",
     abstract: "Show and set the rules that apply to all nodes.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay policy get",
+      """
       Rules are events in the log, so all nodes have the same ones. A rule applies from its event \
       on.
 
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
       """,
+      page: "Configuration"),
     subcommands: [PolicyGet.self, PolicySet.self, PolicyStrict.self],
     defaultSubcommand: PolicyGet.self)
 }
@@ -26,14 +29,15 @@ struct PolicyGet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "get",
     abstract: "Show one rule, or all rules.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay policy get segment.bytes",
+      """
       With a key: only its value. A rule that was never set has its default. If the default is \
       '-', each leader uses its own settings.
 
       With --format json: one object per rule, each on its own line.
-
-      Example: syncpay policy get segment.bytes
-      """)
+      """,
+      page: "Configuration"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -82,11 +86,10 @@ struct PolicySet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "set",
     abstract: "Set a rule for all nodes.",
-    discussion: """
-      'syncpay policy get' lists the rules and their allowed values.
-
-      Example: syncpay policy set segment.bytes 8388608
-      """)
+    discussion: Help.text(
+      example: "syncpay policy set segment.bytes 8388608",
+      "'syncpay policy get' lists the rules and their allowed values.",
+      page: "Configuration"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -116,12 +119,15 @@ struct PolicySet: OperatorCommand {
 struct PolicyStrict: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "strict",
-    abstract: "Demand that accounts are opened, and forbid overdrafts.",
-    discussion: """
+    abstract: "Require that accounts are opened, and forbid overdrafts.",
+    discussion: Help.text(
+      example: "syncpay policy strict",
+      """
       Sets accounts.open and accounts.overdraft to no. A mistyped name or a forgotten currency is \
       then rejected as unknown_account. An account that may be negative, such as that of a bank, \
       needs a floor of its own: syncpay accounts set bank --floor unlimited
-      """)
+      """,
+      page: "Configuration"))
   static let keys = PolicyKey.strict.map(\.name)
 
   @OptionGroup var nodes: NodeOptions

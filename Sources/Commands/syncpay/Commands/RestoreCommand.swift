@@ -19,43 +19,24 @@ struct RestoreCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore",
     abstract: "Create a node's data directory from a backup.",
-    discussion: """
-      Checks every file of the backup, copies it, verifies every byte and hash of the copy, \
-      replays the ledger, and compares it with the signed checkpoint. Only then does the data \
-      directory get its final name. Until then it is DATA.partial. An interrupted restore from a \
-      bucket keeps the segments that it has.
+    discussion: Help.text(
+      example:
+        "syncpay restore backups/monday --data run/node1/data --number 1 --policy trusted.txt",
+      """
+      The data directory is called DATA.partial until the whole copy is verified. Pass your own \
+      trust policy with --policy, because whoever changed the backup could have replaced the keys \
+      in it.
 
-      --policy states whose signatures count: use your own copy of the nodes' keys. Without it the \
-      keys in the backup count, and whoever created or changed the backup may have chosen them. \
-      A bucket needs it.
-
-      --until stops at the last signed checkpoint at or before an event or a time. A bucket has \
-      one for each upload, a directory one for each run. The operations after it can be paid \
-      again: DATA/left-out.jsonl lists those that the backup has. If a closing is among them, or \
-      if the rest of the backup cannot be read, the restore needs --reopen-periods.
-
-      --with-state checks the log's hashes, and replays only what follows the state that 'syncpay \
-      backup --with-state' has saved. One node has signed that state, and no checkpoint proves it: \
-      check it with 'syncpay-audit verify DATA --with-state'. If the state cannot be used, the \
-      command warns and replays the whole log.
-
-      --join prepares a new member of the running cluster, with a new key. Start it with \
-      cluster.join set to true, and add it with 'syncpay members add'.
-
-      The restored node does not vote until it has an entry of a later leader, because the other \
-      nodes may have acknowledged payments after the backup. A single node that is restored into a \
-      running cluster therefore catches up by itself. But the cluster identifies a node by its \
-      private key, which no backup contains: give a copy of DATA/evidence/key with --key, or add \
-      the node again under a new number. To restore a whole cluster, restore every member from the \
-      same backup, and start each once with 'syncpayd --vouch-for-log'. Lost keys are then \
-      replaced by new ones, and old trust policies do not lead to the new keys.
+      A running cluster accepts the node only with its private key (--key), or as a new member \
+      (--join). To restore a whole cluster, restore every member from the same backup, and start \
+      each once with 'syncpayd --vouch-for-log'. Operations after --until can be applied again, \
+      and DATA/left-out.jsonl lists them.
 
       Exit codes: 0 restored; 1 the backup is unfinished, changed or does not match what was \
-      signed, or needs 'syncpay upgrade' first or --reopen-periods; 2 the store does not answer; \
-      9 a newer version wrote it; 64 invalid command line.
-
-      Example: syncpay restore backups/monday --data run/node1/data --number 1 --policy trusted.txt
-      """)
+      signed, or needs 'syncpay upgrade' first or --reopen-periods; 2 the object store does not \
+      respond; 9 a newer version wrote it; 64 invalid command line.
+      """,
+      page: "Backups"))
 
   @Argument(
     help: ArgumentHelp("The backup's directory, or s3://BUCKET/PREFIX.", valueName: "backup"))
@@ -70,7 +51,7 @@ struct RestoreCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Trust policy: whose signatures count (C2SP tlog-policy).", valueName: "file"))
+      "The trust policy with the keys to accept (C2SP tlog-policy).", valueName: "file"))
   var policy: String?
 
   @Option(
@@ -79,20 +60,23 @@ struct RestoreCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Restore no event after this sequence, or after a time such as 2026-01-02T03:04:05Z.",
+      "Stop at this sequence, or at a time such as 2026-01-02T03:04:05Z.",
       valueName: "end"), transform: Self.limit)
   var until: RestoreStop.Limit?
 
   @Flag(help: "Use the backup's saved state instead of replaying the whole log.")
   var withState: Bool = false
 
-  @Flag(help: "Prepare a new member, whose --number is higher than all that the log has had.")
+  @Flag(
+    help: "Prepare a new member, whose --number must be higher than that of any earlier member.")
   var join: Bool = false
 
-  @Flag(help: "With --until: let the restore leave out closings.")
+  @Flag(help: "With --until: allow the restore to reopen closed periods.")
   var reopenPeriods = false
 
-  @Option(help: ArgumentHelp("How long the store may be away.", valueName: "seconds"))
+  @Option(
+    help: ArgumentHelp(
+      "How long to keep retrying while the object store is unreachable.", valueName: "seconds"))
   var timeout: UInt16 = UInt16(BucketClient.usualPatience.components.seconds)
 
   @Option(help: "Output format: table or json.")
@@ -108,18 +92,21 @@ struct RestoreCommand: OperatorCommand {
   func validate() throws {
     guard timeout > 0 else { throw ValidationError("--timeout must be at least 1.") }
     guard !join || key == nil && until == nil && number < 1024 else {
-      throw ValidationError("--join takes a --number up to 1023, and neither --key nor --until.")
+      throw ValidationError(
+        "--join needs a --number of at most 1023, and cannot be combined with --key or --until.")
     }
     guard until != nil || !reopenPeriods else {
       throw ValidationError("--reopen-periods needs --until.")
     }
     guard policy != nil || !BucketURL.isMeant(by: backup) else {
       throw ValidationError(
-        "A bucket needs --policy: your own copy of GET /v1/trust-policy. If you have none,"
-          + " and trust"
-          + " all who can write to the bucket, give its URL with /trust-policy at the end.")
+        "A bucket needs --policy: your own copy of GET /v1/trust-policy. If you have none, "
+          + "and trust all who can write to the bucket, specify its URL with /trust-policy at "
+          + "the end.")
     }
-    guard !BucketURL.isMeant(by: data) else { throw ValidationError("--data is a directory.") }
+    guard !BucketURL.isMeant(by: data) else {
+      throw ValidationError("--data must be a local directory.")
+    }
   }
 
   func perform() async throws {
@@ -130,7 +117,8 @@ struct RestoreCommand: OperatorCommand {
     if history == nil { try BucketHistory.requireNoDownload(at: backup) }
     try requireEnd(of: history)
     if let history, try BucketURL(backup) == history.fixedURL {
-      throw CommandFailure(.usage, "give \(history.url), and its end with --until.")
+      throw CommandFailure(
+        .usage, "specify \(history.url), and pass --until to choose where the restore ends.")
     }
     if until == nil, let later = try history?.continuation() {
       Terminal.complain(
@@ -144,7 +132,8 @@ struct RestoreCommand: OperatorCommand {
       let isWhole: Bool = other.newest == history?.newest
       Terminal.complain(
         "warning: \(damage) "
-          + (isWhole ? "Other objects have the same batches." : "An earlier upload is read."))
+          + (isWhole
+            ? "The same batches are read from other objects." : "An earlier upload is read."))
       history = other
       return true
     }
@@ -176,8 +165,8 @@ struct RestoreCommand: OperatorCommand {
     }
     throw CommandFailure(
       .refused,
-      "\(damage) To restore what is before it, say --until \(end.lastSequence.rawValue)"
-        + " --reopen-periods.")
+      "\(damage) To restore the events before it, pass --until "
+        + "\(end.lastSequence.rawValue) --reopen-periods.")
   }
 
   private func restore(
@@ -213,9 +202,9 @@ struct RestoreCommand: OperatorCommand {
     switch use {
     case .used(let list, _):
       Terminal.complain(
-        "note: the state after event \(list.lastSequence.rawValue) is the word of node"
-          + " \(list.node.rawValue) alone: no checkpoint proves its balances, permissions and keys."
-          + " Compare it with a full replay: syncpay-audit verify \(data) --with-state")
+        "note: the state after event \(list.lastSequence.rawValue) was signed only by node "
+          + "\(list.node.rawValue): no checkpoint proves its balances, permissions and keys. "
+          + "Compare it with a full replay: syncpay-audit verify \(data) --with-state")
     case .refused(let reason):
       Terminal.complain(
         "warning: the whole log was replayed, because no saved state can be used: \(reason)")
@@ -258,12 +247,12 @@ struct RestoreCommand: OperatorCommand {
         + " \(signers.isEmpty ? "earlier members" : signers) signed."
     )
     Terminal.line(
-      "The last event is of \(lastText), \(Self.span(abs(age)))"
+      "The last event is from \(lastText), \(Self.span(abs(age)))"
         + (age < 0 ? " ahead of this host's clock." : " ago."))
     for line in restored.leftOut?.lines(file: file) ?? [] { Terminal.line(line) }
     if policy == nil {
       Terminal.note(
-        "The keys in the backup were trusted; give your own copy of the keys with --policy.")
+        "The keys in the backup were trusted; specify your own copy of the keys with --policy.")
     }
   }
 }
@@ -281,10 +270,11 @@ extension LeftOut {
   fileprivate func lines(file: String) -> [String] {
     let ids = firstIDs + (operationCount > firstIDs.count ? ["…"] : [])
     let operations =
-      "Left out: \(ReportText.count(operationCount, "operation")), \(appliedCount) of them applied."
-      + " These ids can be paid again: \(ids.joined(separator: ", ")). \(file) has all."
-    return [operationCount == 0 ? "Left out: no operation." : operations]
-      + closings.map { "Open again: the days that \($0.id) had closed, through \($0.through)." }
-      + (unread.map { ["More may be left out, because the rest cannot be read. \($0)"] } ?? [])
+      "Omitted: \(ReportText.count(operationCount, "operation")), \(appliedCount) of them "
+      + "applied. These ids can be paid again: \(ids.joined(separator: ", ")). \(file) lists "
+      + "all of them."
+    return [operationCount == 0 ? "Omitted: no operation." : operations]
+      + closings.map { "Reopened: the days that \($0.id) had closed, through \($0.through)." }
+      + (unread.map { ["More may be omitted, because the rest cannot be read. \($0)"] } ?? [])
   }
 }

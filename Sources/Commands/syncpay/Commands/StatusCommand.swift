@@ -9,15 +9,18 @@ struct StatusCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
     abstract: "Show the state of all nodes.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay status --node http://127.0.0.1:5001",
+      """
       One row per node: its role and term, the leader that it knows, how far its log is committed \
       and applied, its clock's status with the reference of the error bound (cluster or external), \
       the clock's correction and error bound, and its peers. One node's address is enough: the \
-      other nodes are found through it. A node that does not answer is shown with the reason.
+      other nodes are found through it. A node that does not respond is shown with the reason.
 
-      Exit codes: 0 a majority of the voters answers and knows a leader, and payments are \
-      accepted; 1 otherwise; 2 no node answers.
-      """)
+      Exit codes: 0 a majority of the voters responds and knows a leader, and payments are \
+      accepted; 1 otherwise; 2 no node responds.
+      """,
+      page: "Troubleshoot"))
 
   @OptionGroup var nodes: NodeOptions
 
@@ -34,7 +37,7 @@ struct StatusCommand: OperatorCommand {
     }
     for report in reports {
       guard let reason = report.refusal?["reason"]?.text else { continue }
-      Terminal.note("\(report.name) takes no payments: \(reason)".printable)
+      Terminal.note("\(report.name) accepts no payments: \(reason)".printable)
     }
     if reports.contains(where: { $0.status?["sandbox"]?.bool == true }) {
       Terminal.note("This ledger is a sandbox.")
@@ -44,11 +47,11 @@ struct StatusCommand: OperatorCommand {
 
   static func evaluate(_ reports: [NodeReport], _ view: ClusterView) throws(CommandFailure) {
     guard reports.contains(where: \.isReachable) else {
-      throw CommandFailure(.unreachable, "no node answers.")
+      throw CommandFailure(.unreachable, "no node responds.")
     }
     let voters = view.members.filter(\.isVoter)
     guard !voters.isEmpty else {
-      throw CommandFailure(.refused, "the node that answers is of no cluster yet.")
+      throw CommandFailure(.refused, "the responding node is not a member of a cluster yet.")
     }
     let asked = reports.filter { report in
       report.isReachable && voters.contains { $0.key == report.key && $0.name == report.name }
@@ -59,11 +62,11 @@ struct StatusCommand: OperatorCommand {
       let lack =
         asked.count * 2 > voters.count
         ? "\(serving) of \(voters.count) voters know a leader"
-        : "\(asked.count) of \(voters.count) voters answer"
-      let doubt = paying.isEmpty ? "" : " No majority confirms that \(paying) can take payments."
+        : "\(asked.count) of \(voters.count) voters respond"
+      let doubt = paying.isEmpty ? "" : " No majority confirms that \(paying) can accept payments."
       throw CommandFailure(.refused, "only \(lack); payments need a majority.\(doubt)")
     }
-    guard !paying.isEmpty else { throw CommandFailure(.refused, "no voter takes payments.") }
+    guard !paying.isEmpty else { throw CommandFailure(.refused, "no voter accepts payments.") }
   }
 }
 
@@ -119,15 +122,15 @@ extension NodeReport {
       if let stranger {
         // The list of members may lack the key of a new node.
         if member.key != nil {
-          reports[stranger].remark = "its key is not the one of member \(member.name)"
+          reports[stranger].remark = "its key differs from that of member \(member.name)"
         }
         continue
       }
       let reason =
         if let url {
           view.otherKeys.contains(url)
-            ? "a node with another key answers at \(url)"
-            : "does not answer at \(url)" + (view.refusals[url].map { ": \($0)" } ?? "")
+            ? "a node with another key responds at \(url)"
+            : "does not respond at \(url)" + (view.refusals[url].map { ": \($0)" } ?? "")
         } else {
           "its address is not known"
         }

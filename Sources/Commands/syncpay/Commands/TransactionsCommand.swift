@@ -38,7 +38,9 @@ struct TransactionsCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "transactions",
     abstract: "List recorded payments.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay transactions --account alice --from 2024-09-23 --all",
+      """
       Lists at most --limit payments, or all with --all. If there are more, the cursor that \
       continues the list, with the same filters and order, is printed on standard error.
 
@@ -46,15 +48,14 @@ struct TransactionsCommand: OperatorCommand {
       2024-09-23T20:30:56.789Z, UTC when no offset is given).
 
       With --format json: one transaction per line, as the node sent it.
-
-      Example: syncpay transactions --account alice --from 2024-09-23 --all
-      """)
+      """,
+      page: "API"))
 
   @OptionGroup var nodes: NodeOptions
 
   @OptionGroup var filter: TransactionFilter
 
-  @Option(help: "How recent the answer must be: local or linearizable.")
+  @Option(help: "How recent the response must be: local or linearizable.")
   var consistency: Consistency = .local
 
   @Option(help: "Maximum number of payments.")

@@ -16,24 +16,25 @@ struct UpgradeCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "upgrade",
     abstract: "Convert a data directory, a backup or an archive from segment format 1.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay upgrade run/node1/data",
+      """
       Stop all nodes of the cluster first, and convert the data directory of each. The command \
       verifies the old hashes and signed checkpoints, and converts the log with its archived \
       segments, the journal and the node's votes. Every batch keeps its index, term and events, \
       also one that is not committed yet.
 
-      The originals are kept in DIRECTORY/format-1, and those of archived segments in format-1 \
-      in the archive. So the disk needs room for a second copy. If the command is interrupted, \
+      The originals are kept in DIRECTORY/format-1, and those of archived segments in format-1 in \
+      the archive. So the disk needs room for a second copy. If the command is interrupted, \
       nothing is lost: run it again. A directory of the present format is not changed.
 
       Archived segments are converted where their links lead. To rehearse on a copy, make it with \
       cp -RL: a copy that keeps the links shares the archive with its node.
 
-      Exit codes: 0 the directory has the present format; 1 it is in use, was changed or cannot \
-      be written; 9 a newer version wrote it; 64 invalid command line.
-
-      Example: syncpay upgrade run/node1/data
-      """)
+      Exit codes: 0 the directory has the present format; 1 it is in use, was changed or cannot be \
+      written; 9 a newer version wrote it; 64 invalid command line.
+      """,
+      page: "Upgrading"))
 
   @Argument(help: "A node's data directory, a backup, or a directory of segments.")
   var directory: String
@@ -72,9 +73,9 @@ struct UpgradeCommand: OperatorCommand {
       return
     }
     Terminal.complain(
-      "warning: \(lost.key) belonged to group \(lost.value), of which you are no member. That group"
-        + " cannot read the converted files until root gives them back to it: chgrp -RL"
-        + " \(lost.value), and chmod g+s for the directories that had it.")
+      "warning: \(lost.key) belonged to group \(lost.value), of which you are not a "
+        + "member. That group cannot read the converted files until root gives them back to "
+        + "it: chgrp -RL \(lost.value), and chmod g+s for the directories that had it.")
   }
 
   /// Returns the group of each file and directory, also of segments in an archive.

@@ -18,6 +18,8 @@ struct AuditOptions: ParsableArguments {
 /// Runs `syncpay-audit`, the only program that reads segments, and collects its output.
 struct AuditTool: Sendable {
   let program: String
+  /// Whether `check` shows a report even if the audit has succeeded.
+  var showsReports: Bool = true
 
   func run(_ arguments: [String]) async throws(CommandFailure) -> ChildProcess.Result {
     try await ChildProcess.run(program, arguments, within: .seconds(60))
@@ -32,7 +34,9 @@ struct AuditTool: Sendable {
   ) async throws {
     let run = try await run([subcommand] + directories + options)
     let isIntact = run.exitCode == 0
-    for line in run.lines.prefix(first) + run.lines.suffix(last) { narrator.say("  " + line) }
+    for line in run.lines.prefix(first) + run.lines.suffix(last) where showsReports || !isIntact {
+      narrator.say("  " + line)
+    }
     let code = run.exitCode.map(String.init) ?? "none, it did not end in time"
     narrator.check(isIntact, isIntact ? sentence : "\(sentence): exit code \(code)")
   }

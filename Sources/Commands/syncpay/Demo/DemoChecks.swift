@@ -17,15 +17,16 @@ extension DemoStage {
       narrator.check(
         lost.isEmpty && twice == 0,
         "\(file.name): \(report.acknowledged.count - lost.count) of "
-          + "\(report.acknowledged.count) acknowledged payments are in its log, \(twice) twice")
+          + "\(report.acknowledged.count) acknowledged payments are in its log, and \(twice) "
+          + "are there twice")
       if let example = lost.sorted().first { narrator.say("lost, for example: \(example)") }
       let amounts = listed.map { MoneySum($0.amount) }
       let sum = amounts.compactMap { $0 }.reduce(.zero, +)
       let balance = try await balance(load.sender, at: file)
       narrator.check(
         balance == -sum && amounts.allSatisfy { $0 != nil },
-        "\(file.name): the balance of \(load.sender) is \(balance), "
-          + "minus the sum of its \(listed.count) payments")
+        "\(file.name): the balance of \(load.sender) is \(balance), which matches its "
+          + "\(listed.count) payments")
     }
   }
 
@@ -41,10 +42,10 @@ extension DemoStage {
     guard !report.undecided.isEmpty else {
       return narrator.check(
         report.refused.isEmpty,
-        "every payment got a definite answer, \(report.refused.count) were refused")
+        "every payment got a definite response, and \(report.refused.count) were refused")
     }
     for (id, reason) in report.undecided.sorted(by: { $0.key < $1.key }).prefix(3) {
-      narrator.say("\(id) had no answer: \(reason)")
+      narrator.say("\(id) had no response: \(reason)")
     }
     var fates: [String: Int] = [:]
     for id in report.undecided.keys.sorted() {
@@ -54,7 +55,7 @@ extension DemoStage {
     let known = definite.map { "\(fates[$0] ?? 0) \($0)" }
     narrator.check(
       fates.keys.allSatisfy(definite.contains),
-      "\(report.undecided.count) payments without an answer in time have a definite outcome: "
+      "\(report.undecided.count) payments without a response in time have a definite outcome: "
         + known.joined(separator: ", "))
   }
 
@@ -67,8 +68,8 @@ extension DemoStage {
         .get("/transactions/" + id.queryEncoded), to: file.address, within: .seconds(5))
       let isUnknown = answer?.body?["code"]?.text == "transaction_unknown"
       let state = answer?.body?["state"]?.text ?? answer?.body?["status"]?.text
-      let fate = isUnknown ? "unknown" : state ?? "no answer"
-      let isOpen = fate == "pending" || fate == "no answer"
+      let fate = isUnknown ? "unknown" : state ?? "no response"
+      let isOpen = fate == "pending" || fate == "no response"
       guard isOpen, ContinuousClock.now < deadline else { return fate }
       try? await Task.sleep(for: .milliseconds(100))
     }
@@ -81,7 +82,7 @@ extension DemoStage {
     let first = ledgers[0]
     narrator.check(
       ledgers.allSatisfy { $0 == first },
-      "the \(files.count) nodes hold the same \(first.balances.count) balances")
+      "all \(files.count) nodes have the same \(first.balances.count) balances")
     narrator.check(first.sumsToZero, "every currency's balances sum to zero: \(first.sums)")
     return first
   }

@@ -9,10 +9,13 @@ struct DemoClocks: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "clocks",
     abstract: "Show the nodes' clocks: correction, bound, skew.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo clocks",
+      """
       All nodes on one machine read the same system clock, so their corrections must agree within \
       their error bounds. Then syncpay-audit computes the skew from the logs alone.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
   @OptionGroup var audit: AuditOptions
@@ -29,7 +32,7 @@ struct DemoClocks: OperatorCommand {
       Terminal.show(table, indent: "   ")
       narrator.begin("Corrections of one system clock agree within their bounds.")
       compare(readings, narrator)
-      narrator.begin("The same from the logs alone: syncpay-audit skew.")
+      narrator.begin("Compute the skew from the logs alone, with syncpay-audit skew.")
       try await audit.tool.check(
         "skew", stage.cluster.files.map(\.dataDirectory), first: 45,
         "the skew of the nodes, from their segments", narrator)

@@ -10,11 +10,14 @@ struct DemoCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "demo",
     abstract: "Demonstrate the system's guarantees, and check them.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo quick",
+      """
       'quick' and 'live' start a cluster with new data; the others use the running loopback \
       cluster ('syncpay cluster start'). Every step states what it shows and ends in ✔ or ✘. The \
       exit code is 0 only if every check passed.
       """,
+      page: "Start"),
     subcommands: [
       DemoQuick.self, DemoPayment.self, DemoStress.self, DemoFaults.self, DemoValidation.self,
       DemoFollower.self, DemoClocks.self, DemoConfig.self, DemoLive.self,
@@ -62,7 +65,7 @@ final class Narrator {
       Terminal.line("✘ \(failed) of \(checks) checks failed, in \(seconds) s.")
       throw CommandFailure(.refused, "the demo found \(failed) of \(checks) checks failing.")
     }
-    Terminal.line("✔ All \(checks) checks held, in \(seconds) s.")
+    Terminal.line("✔ All \(checks) checks passed, in \(seconds) s.")
   }
 }
 
@@ -84,7 +87,7 @@ struct DemoStage: Sendable {
       let stage = DemoStage(cluster: cluster, client: client, patience: options.waitDuration)
       guard await stage.reports().contains(where: \.isServing) else {
         throw CommandFailure(
-          .unreachable, "the cluster does not serve; start it with 'syncpay cluster start'.")
+          .unreachable, "the cluster is not running; start it with 'syncpay cluster start'.")
       }
       try await body(stage, narrator)
     }
@@ -104,7 +107,7 @@ struct DemoStage: Sendable {
       if let best = leaders.max(by: { $0.1.term < $1.1.term }) { return best.0 }
       try? await Task.sleep(for: .milliseconds(50))
     }
-    throw CommandFailure(.unreachable, "no node leads after \(patience).")
+    throw CommandFailure(.unreachable, "no leader was elected within \(patience).")
   }
 
   /// Waits until the nodes have applied the same index.
@@ -147,7 +150,7 @@ struct DemoStage: Sendable {
     switch await payer.pay(order).0 {
     case .acknowledged(let answer): return answer.body
     case .refused(let answer): narrator.check(false, "refused: \(answer.sentence)")
-    case .undecided(let reason, _): narrator.check(false, "no definite answer: \(reason)")
+    case .undecided(let reason, _): narrator.check(false, "no definite response: \(reason)")
     }
     return nil
   }

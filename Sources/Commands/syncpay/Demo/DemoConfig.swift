@@ -9,11 +9,14 @@ struct DemoConfig: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "config",
     abstract: "Show the nodes' configuration with explanations.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo config",
+      """
       Prints every key of the node files, its meaning, whether the nodes differ in it, and what \
       the running nodes report about themselves. A key that is not in a file has the documented \
       default. Flags and environment variables of a node override its file.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -62,7 +65,7 @@ struct Setting: Equatable, Sendable {
 
   private static let meanings = [
     "node.id": "the node's number in the cluster; never reused for another node",
-    "node.name": "the name in answers (node_id, processed_by), logs and reports",
+    "node.name": "the name in responses (node_id, processed_by), logs and reports",
     "node.data_directory": "directory of its segments, journal and hard state; never shared",
     "cluster.name": "nodes with another cluster name are refused",
     "cluster.members": "every member as ID=HOST:PORT of its peer port; the same on all nodes",

@@ -8,11 +8,14 @@ struct DemoFaults: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "faults",
     abstract: "Kill and restart the leader and a follower under load.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo faults",
+      """
       While clients pay, the leader is killed (SIGKILL) and restarted, then a follower. Afterwards \
       every node must have every acknowledged id exactly once. Only processes that the cluster's \
       pid files name are killed. A killed node is restarted in any case.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -58,7 +61,7 @@ struct DemoFaults: OperatorCommand {
     narrator.begin("\(leader.name), the leader, is killed under load; another takes over.")
     try await crash(leader, stage, narrator) {
       let next = try await stage.leader()
-      narrator.check(next.name != leader.name, "\(next.name) leads now")
+      narrator.check(next.name != leader.name, "\(next.name) is the leader now")
     }
     await load.generator.waitUntil(ended: payments * 5 / 8)
     let current = try await stage.leader()
@@ -66,7 +69,7 @@ struct DemoFaults: OperatorCommand {
     narrator.begin("\(follower.name), a follower, is killed under load; payments continue.")
     try await crash(follower, stage, narrator) {
       let still = try await stage.leader()
-      narrator.check(still.name == current.name, "\(still.name) still leads")
+      narrator.check(still.name == current.name, "\(still.name) is still the leader")
     }
     let (report, figures) = try await running
     narrator.say(report.summary(figures))

@@ -13,11 +13,14 @@ struct DemoLive: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "live",
     abstract: "Run a cluster with a small shop's traffic, and print its console's address.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo live",
+      """
       Uses copies of the node files with new data under --directory (emptied first if an earlier \
       demo created it), and runs until Ctrl-C. The last node's clock drifts, if \
       syncpayd-wrong-clock is next to this command.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var source: NodeFileSource
 

@@ -10,13 +10,16 @@ struct DemoPayment: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "payment",
     abstract: "Make one payment and find it on every node.",
-    discussion: "Uses the running loopback cluster and new accounts.")
+    discussion: Help.text(
+      example: "syncpay demo payment",
+      "Uses the running loopback cluster and new accounts.",
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
   func perform() async throws {
     try await DemoStage.with(options) { stage, narrator in
-      narrator.begin("One payment of 150.75, then the same on every node.")
+      narrator.begin("Make a payment of 150.75, and then read it from every node.")
       let accounts = DemoAccounts()
       let order = PaymentOrder(
         id: TransactionID.random().text, sender: accounts.sender, receiver: accounts.receiver,
@@ -39,10 +42,13 @@ struct DemoFollower: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "follower",
     abstract: "Pay through a follower.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo follower",
+      """
       A follower forwards the payment to the leader, waits until its own replica has applied it, \
-      and answers under its own name: processed_by is the follower.
-      """)
+      and responds under its own name: processed_by is the follower.
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -54,7 +60,8 @@ struct DemoFollower: OperatorCommand {
         throw CommandFailure(.usage, "a cluster of one node has no follower.")
       }
       for follower in followers {
-        narrator.begin("A payment through \(follower.name), while \(leader.name) leads.")
+        narrator.begin(
+          "Make a payment through \(follower.name), while \(leader.name) is the leader.")
         let accounts = DemoAccounts()
         let order = PaymentOrder(
           id: TransactionID.random().text, sender: accounts.sender, receiver: accounts.receiver,
@@ -104,12 +111,15 @@ struct DemoStress: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "stress",
     abstract: "Pay with many clients; show rate, latencies and the exact total.",
-    discussion: """
-      Each client sends its next payment when the last one is answered. The clients create the \
-      ids. A payment without an answer, or answered with 503, is sent to the next node with the \
-      same id. Latency is measured from the first try to the answer. Clients and nodes share this \
+    discussion: Help.text(
+      example: "syncpay demo stress",
+      """
+      Each client sends its next payment when the last one has its response. The clients create \
+      the ids. A payment without a response, or with a 503, is sent to the next node with the same \
+      id. Latency is measured from the first attempt to the response. Clients and nodes share this \
       machine, so the rate is a lower bound; use syncpay-bench for measurements.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -140,7 +150,7 @@ struct DemoStress: OperatorCommand {
       let cents = (0..<payments).reduce(0) { $0 + DemoLoad.cents($1) }
       narrator.check(
         report.total == MoneySum(cents: cents), "together \(report.total), as planned")
-      narrator.begin("Every node has them, each once, and the balances to the cent.")
+      narrator.begin("Every node has each payment exactly once, and the correct balances.")
       narrator.check(await stage.caughtUp(stage.cluster.files), "the nodes agree on the index")
       try await stage.checkNothingLost(
         report, load: load, on: stage.cluster.files, narrator)

@@ -15,14 +15,17 @@ struct DemoQuick: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "quick",
     abstract: "Start three nodes, pay, kill the leader under load, and audit.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay demo quick",
+      """
       Uses copies of the node files with new data under --directory (emptied first if an earlier \
       demo created it). The nodes are stopped at the end. Their data is kept, so that you can read \
       it with syncpay-audit. The exit code is 0 only if no acknowledged payment was lost and every \
       check passed.
 
       With one node, nobody can take over: it is started again while the clients retry.
-      """)
+      """,
+      page: "Start"))
 
   @OptionGroup var source: NodeFileSource
 
@@ -41,6 +44,9 @@ struct DemoQuick: OperatorCommand {
 
   @Option(help: "Number of payments.")
   var payments: Int = 2_000
+
+  @Flag(help: "Also show the nodes' status, the latencies, and the audit's reports.")
+  var verbose: Bool = false
 
   func validate() throws {
     guard (1...1_000).contains(clients), (1...1_000_000).contains(payments) else {
@@ -72,7 +78,8 @@ struct DemoQuick: OperatorCommand {
       throw error
     }
     Terminal.line()
-    Terminal.line("The data is kept in \(directory); read it with syncpay-audit.")
+    Terminal.line(
+      "The data is kept in \(directory); read it with syncpay-audit, or pass --verbose.")
     Terminal.line("To see a cluster at work in your browser: syncpay demo live")
     try narrator.finish()
   }
@@ -85,26 +92,28 @@ struct DemoQuick: OperatorCommand {
     try await stage.useWallet(narrator)
     let (report, load, killed) = try await killLeaderUnderLoad(stage, narrator)
 
-    narrator.begin("Nothing acknowledged was lost: the survivors list every acknowledged id once.")
+    narrator.begin("Check that no acknowledged payment was lost or applied twice.")
     let survivors = files.filter { $0.name != killed?.name }
-    narrator.check(await stage.caughtUp(survivors), "the survivors agree on one applied index")
+    narrator.check(await stage.caughtUp(survivors), "the surviving nodes have applied the same log")
     try await stage.checkNothingLost(report, load: load, on: survivors, narrator)
     try await stage.checkFate(of: report, at: survivors[0], narrator)
 
     if let killed {
-      narrator.begin("The killed node comes back from its own disk and catches up.")
+      narrator.begin("Restart the killed node, which recovers from its disk and catches up.")
       _ = try stage.cluster.launch(killed)
-      narrator.check(await stage.caughtUp(files), "all \(files.count) nodes applied the same index")
+      narrator.check(
+        await stage.caughtUp(files), "all \(files.count) nodes have applied the same log")
       try await stage.checkNothingLost(report, load: load, on: [killed], narrator)
     }
     let ledger = try await stage.checkLedgers(files, narrator)
-    Terminal.show(NodeReport.table(await stage.reports()), indent: "   ")
+    if verbose { Terminal.show(NodeReport.table(await stage.reports()), indent: "   ") }
 
-    narrator.begin("SIGTERM: every node drains and ends by itself.")
+    narrator.begin("Stop all nodes gracefully (SIGTERM).")
     let forced = await stage.cluster.stop(files, grace: .seconds(10))
     let names = forced.joined(separator: ", ")
     narrator.check(
-      forced.isEmpty, forced.isEmpty ? "all ended within 10 s" : "had to be killed: \(names)")
+      forced.isEmpty,
+      forced.isEmpty ? "all nodes stopped within 10 s" : "had to be killed: \(names)")
     try await auditData(files, ledger, narrator)
   }
 
@@ -112,8 +121,8 @@ struct DemoQuick: OperatorCommand {
     let files = stage.cluster.files
     narrator.begin(
       files.count == 1
-        ? "Start one node on empty data; it elects itself."
-        : "Start \(files.count) nodes on empty data; they elect a leader.")
+        ? "Start one node with an empty ledger."
+        : "Start \(files.count) nodes with an empty ledger, and let them elect a leader.")
     let start = ContinuousClock.now
     let reports = try await stage.cluster.waitUntilReady(
       files.map(stage.cluster.launch), needsLeader: true, client: stage.client, within: .seconds(30)
@@ -121,12 +130,13 @@ struct DemoQuick: OperatorCommand {
     let seconds = ReportText.fixed((ContinuousClock.now - start).seconds, decimals: 1)
     let leader = reports.first(where: \.isLeader)
     narrator.check(
-      leader != nil, "\(leader?.name ?? "-") leads in term \(leader?.term ?? 0), after \(seconds) s"
+      leader != nil,
+      "\(leader?.name ?? "-") is the leader of term \(leader?.term ?? 0), after \(seconds) s"
     )
   }
 
   private func payThroughEveryNode(_ stage: DemoStage, _ narrator: Narrator) async throws {
-    narrator.begin("Any node takes payments, and money is exact: 0.1 three times is 0.3.")
+    narrator.begin("Any node accepts payments, and amounts are exact: three times 0.1 is 0.3.")
     let files = stage.cluster.files
     let count = max(files.count, 3)
     for file in (0..<count).map({ files[$0 % files.count] }) {
@@ -134,15 +144,16 @@ struct DemoQuick: OperatorCommand {
         id: TransactionID.random().text, sender: "alice", receiver: "bob", amount: "0.1")
       guard let answer = await stage.pay(order, to: [file.address], narrator) else { continue }
       let node = answer["processed_by"]?.text ?? "-"
-      narrator.check(node == file.name, "alice → bob 0.1 through \(file.name), by \(node)")
+      narrator.check(
+        node == file.name, "alice pays bob 0.1 through \(file.name), processed by \(node)")
     }
     let balance = try await stage.balance("bob", at: files[0])
     let expected = MoneySum(cents: 10 * count)
-    narrator.check(balance == expected, "bob has \(balance), which is exactly \(expected)")
+    narrator.check(balance == expected, "bob has \(balance), and should have exactly \(expected)")
   }
 
   private func retrySixTimes(_ stage: DemoStage, _ narrator: Narrator) async throws {
-    narrator.begin("A payment sent six times, to all nodes in turn, is made once.")
+    narrator.begin("Retries are safe: a payment that is sent six times is applied once.")
     let order = PaymentOrder(
       id: TransactionID.random().text, sender: "carol", receiver: "dave", amount: "150.75")
     var sequences: Set<String> = []
@@ -153,7 +164,8 @@ struct DemoQuick: OperatorCommand {
     }
     let named = sequences.sorted().joined(separator: ", ")
     narrator.check(
-      sequences.count == 1 && sequences != ["-"], "six answers name one event, sequence \(named)")
+      sequences.count == 1 && sequences != ["-"],
+      "all six responses name the same event, with sequence \(named)")
     let listed = try await stage.listed(account: "carol", at: stage.cluster.files[0])
     narrator.check(listed.count == 1, "carol has \(listed.count) payment, of \(order.amount)")
   }
@@ -163,7 +175,7 @@ struct DemoQuick: OperatorCommand {
     _ stage: DemoStage, _ narrator: Narrator
   ) async throws -> (LoadReport, DemoLoad, killed: NodeFile?) {
     narrator.begin(
-      "\(clients) clients make \(payments) payments; in the middle the leader is killed (SIGKILL).")
+      "Kill the leader (SIGKILL) while \(clients) clients make \(payments) payments.")
     let load = DemoLoad(
       clients: clients, payments: payments, nodes: stage.cluster.addresses, sender: "till",
       receivers: (1...10).map { "shop-\($0)" })
@@ -181,9 +193,9 @@ struct DemoQuick: OperatorCommand {
       _ = try stage.cluster.launch(leader)
     }
     let (report, figures) = try await running
-    narrator.say(report.summary(figures))
+    if verbose { narrator.say(report.summary(figures)) }
     let next = try await stage.leader()
-    narrator.check(isNeeded || next.name != leader.name, "\(next.name) leads now")
+    narrator.check(isNeeded || next.name != leader.name, "\(next.name) is the leader now")
     narrator.check(
       report.acknowledged.count > before,
       "the \(isNeeded ? "cluster" : "survivors") continued to accept payments")
@@ -193,27 +205,34 @@ struct DemoQuick: OperatorCommand {
   private func auditData(
     _ files: [NodeFile], _ ledger: LedgerTotals, _ narrator: Narrator
   ) async throws {
-    let tool = audit.tool
+    var tool = audit.tool
+    tool.showsReports = verbose
     let directories = files.map(\.dataDirectory)
-    narrator.begin("Audit without any node: everything is rebuilt from the segments alone.")
+    narrator.begin("Audit the log files without any running node.")
     try await tool.check(
       "timeline", directories, options: ["--limit", "8"], showsLast: 12,
-      "timeline: the nodes' logs merge into one order by time", narrator)
+      "timeline: the nodes' logs were merged into one order by time", narrator)
     try await tool.check(
-      "ledger", directories, showsLast: 15, "ledger: balances rebuilt from segments", narrator)
+      "ledger", directories, showsLast: 15, "ledger: all balances were rebuilt from the log files",
+      narrator)
     let rebuilt = try await tool.ledger(directories)
-    narrator.check(rebuilt == ledger, "ledger: they equal what GET /get_ledger answered")
+    narrator.check(rebuilt == ledger, "ledger: they equal the balances that the nodes reported")
     try await tool.check(
-      "skew", directories, first: 8, "skew: the quality of every clock, from the logs", narrator)
+      "skew", directories, first: 8,
+      "skew: the error of each node's clock was measured from the logs", narrator)
     try await tool.check(
       "verify", directories, showsLast: 12,
-      "verify: every byte re-read, every hash checked, the nodes compared", narrator)
+      "verify: every hash is correct, and the nodes' logs agree", narrator)
+    if verbose {
+      narrator.say("Each digest is that of a log's last index, so longer logs have other digests.")
+    }
     // The wallet's top-up went through the first node, and its hold through the last.
     let supposed: [String] = ["--what-if=\(files[0].id)=+250ms", "--effects=raw", "--format=json"]
     let output: String = try await tool.run(["skew"] + directories + supposed).output
     let cost: String? =
       (try? JSONDocument(parsing: output))?["operations"]?["effects"]?["sentence"]?.text
     narrator.check(
-      cost != nil, "what skew would have cost\(cost?.drop { $0 != ":" } ?? " is unknown")")
+      cost != nil, "what if the first node's clock were 250 ms fast, and not corrected?")
+    if let result = cost?.split(separator: ", ", maxSplits: 1).last { narrator.say("  " + result) }
   }
 }

@@ -9,10 +9,13 @@ struct DemoValidation: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "validation",
     abstract: "Send invalid requests; each must get the right 4xx status and a message.",
-    discussion: """
-      Prints a table of the requests and their answers. Afterwards the node must still answer, and \
-      none of the invalid payments may have been recorded.
-      """)
+    discussion: Help.text(
+      example: "syncpay demo validation",
+      """
+      Prints a table of the requests and their responses. Afterwards the node must still respond, \
+      and none of the invalid payments may have been recorded.
+      """,
+      page: "Start"))
 
   @OptionGroup var options: ClusterOptions
 
@@ -35,13 +38,13 @@ struct DemoValidation: OperatorCommand {
       narrator.check(
         wrong.isEmpty,
         wrong.isEmpty
-          ? "each got the expected status, a code and a sentence"
+          ? "each got the expected status, a code and a message"
           : "not as expected: " + wrong.joined(separator: "; "))
       let listed = try await stage.listed(account: accounts.sender, at: node)
       narrator.check(listed.isEmpty, "none of them was recorded")
       let ping = try? await stage.client.send(
         .get("/ping"), to: node.address, within: .seconds(2))
-      narrator.check(ping?.status == 200, "the node answers as before")
+      narrator.check(ping?.status == 200, "the node still responds")
     }
   }
 }
@@ -141,7 +144,7 @@ struct BadRequest: Sendable {
       payment("an unknown currency", #"\#(start),"currency":"ZZZZ"}"#),
       payment("an empty transaction id", #"\#(start),"transaction_id":""}"#),
       payment(
-        "a transaction id of 300",
+        "a transaction id of 300 characters",
         #"\#(start),"transaction_id":"\#(String(repeating: "t", count: 300))"}"#),
       BadRequest(name: "text/plain", request: form, expected: [415]),
       BadRequest(name: "GET /payment", request: .get("/payment"), expected: [405]),

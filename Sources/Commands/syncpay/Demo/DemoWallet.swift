@@ -6,7 +6,8 @@ import PlainText
 extension DemoStage {
   /// Shows a wallet with a floor, a hold, a capture in part with a fee, and a refund.
   func useWallet(_ narrator: Narrator) async throws {
-    narrator.begin("A wallet with a floor: a hold, a capture in part with a fee, and a refund.")
+    narrator.begin(
+      "Use a wallet that cannot be overdrawn: a hold, a partial capture with a fee, and a refund.")
     /// Makes an operation, and checks its code and what the wallet has available after it.
     func step(
       _ id: String, _ path: String, _ body: JSONDocument, _ expected: String, _ story: String
@@ -41,7 +42,7 @@ extension DemoStage {
     )
     await step(
       "more", "/v1/payments", payment("erin", "cafe", "30"), "insufficient_funds",
-      "she tries to pay 30")
+      "she attempts to pay 30")
     let sale: [JSONDocument] = [
       ["type": "capture", "hold": "order", "amount": "60"],
       payment("store", "fees", "1.50").setting(["type"], to: "payment"),

@@ -11,11 +11,11 @@ struct FeedOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Begin after this position or sequence; 'end' begins with what happens from now on.",
+      "Start after this position or sequence; 'end' shows only new events.",
       valueName: "position"))
   var after: String?
 
-  @Option(help: "Only events of accounts that begin with this text.")
+  @Option(help: "Only events of accounts with this prefix.")
   var prefix: String?
 
   @Option(
@@ -49,15 +49,16 @@ struct FeedOptions: ParsableArguments {
 struct EventsCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "events",
-    abstract: "Print what happened, in order: operations and expiries.",
-    discussion: """
+    abstract: "Print the event feed: operations and expiries in the order of the log.",
+    discussion: Help.text(
+      example: "syncpay events --follow --prefix wallets/ --type payment",
+      """
       Prints each event as one line of JSON, with its entries. Without --follow it ends with the \
-      events that exist when it starts. If a node fails, it goes on at another one; it ends if \
-      none answers for --timeout seconds. To resume, use --positions, and give the last \
+      events that exist when it starts. If a node fails, it continues at another one; it ends if \
+      none responds for --timeout seconds. To resume, use --positions, and specify the last \
       position as --after: that is refused if the cluster has lost events that were printed.
-
-      Example: syncpay events --follow --prefix wallets/ --type payment
-      """)
+      """,
+      page: "Events"))
 
   @OptionGroup var options: FeedOptions
 

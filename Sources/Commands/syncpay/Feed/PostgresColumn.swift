@@ -11,7 +11,7 @@ struct PostgresColumn: Hashable {
 
   static let details: PostgresColumn = PostgresColumn(
     table: "position", name: "details", type: "jsonb",
-    loss: "a restore between two starts goes unnoticed")
+    loss: "the relay cannot detect a restore that happens while it is stopped")
   static let valueDate: PostgresColumn = PostgresColumn(
     table: "operations", name: "value_date", type: "date",
     loss: "value dates are only in operations.document")

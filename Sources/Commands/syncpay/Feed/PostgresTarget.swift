@@ -31,8 +31,8 @@ final class PostgresTarget: RelayTarget {
   var needsEntries: Bool { true }
 
   var wayToBeginAnew: String {
-    "begin anew in another --schema, or after TRUNCATE "
-      + "\(schema).position, \(schema).operations, \(schema).entries"
+    "start over in another --schema, or after TRUNCATE \(schema).position, "
+      + "\(schema).operations, \(schema).entries"
   }
 
   /// Does nothing, because `psql` reads its files on every run.
@@ -90,7 +90,7 @@ final class PostgresTarget: RelayTarget {
       guard let row = try? JSONDocument(parsing: String(line)), let position = RelayPosition(row)
       else {
         throw CommandFailure(
-          .refused, "\(schema).position has no position of a relay; \(wayToBeginAnew).")
+          .refused, "\(schema).position does not contain a relay's position; \(wayToBeginAnew).")
       }
       guard row["feed"]?.text == feed else {
         throw CommandFailure.otherFeed(row["feed"]?.text ?? "", in: schema, cure: "--schema")
@@ -114,8 +114,8 @@ final class PostgresTarget: RelayTarget {
       if let type, !column.fits(type) {
         guard missing.insert(column).inserted else { continue }
         Terminal.complain(
-          "\(column.table).\(column.name) is a column of your own, so the relay does not fill it."
-            + " Rename it, and the relay adds its own.")
+          "\(column.table).\(column.name) was not created by the relay, so the relay does "
+            + "not fill it. Rename the column, and the relay adds its own.")
         continue
       }
       if type != nil { missing.remove(column) }
@@ -207,8 +207,8 @@ final class PostgresTarget: RelayTarget {
       guard skipped.names(event) else {
         throw CommandFailure(
           .refused,
-          "PostgreSQL refuses event \(event): \(refusal.message)."
-            + " To go on without it, add --skip \(event)."
+          "PostgreSQL refuses event \(event): \(refusal.message). To continue without it, "
+            + "add --skip \(event)."
         )
       }
       // Store it as bytes, because the database's encoding may be why it was refused.

@@ -83,7 +83,7 @@ struct Psql {
     let causes = result.output.split(separator: "\n").filter { line in
       !["\t", "DETAIL:", "HINT:"].contains(where: line.hasPrefix)
     }
-    let message = (causes.first.map(String.init) ?? "no answer in time").replacing(
+    let message = (causes.first.map(String.init) ?? "no response in time").replacing(
       url, with: "--to")
     // There is a line for each host.
     guard !causes.isEmpty,

@@ -44,7 +44,7 @@ struct Relay<Target: RelayTarget> {
       } catch let error as RelayDelay {
         delay = error
       } catch ClientError.unavailable(let cause) {
-        delay = RelayDelay(reason: "no node answered: \(cause)")
+        delay = RelayDelay(reason: "no node responded: \(cause)")
       } catch ClientError.refused(401...403, _, _) where ReloadSignal.isPending {
         continue
       } catch ClientError.refused(_, let code, let message)
@@ -68,7 +68,7 @@ struct Relay<Target: RelayTarget> {
     let doubled = min(.milliseconds(100) * (1 << min(failureCount, 10)), Duration.seconds(30))
     let (asked, start) = (delay.retryAfter ?? .zero, ContinuousClock.now)
     let pause = max(doubled * Double.random(in: 0.5...1), asked)
-    Terminal.complain("\(delay.reason); next try in \(Int(pause / .milliseconds(1))) ms.")
+    Terminal.complain("\(delay.reason); retrying in \(Int(pause / .milliseconds(1))) ms.")
     // Reloading a key or a secret may fix the failure.
     while .now < start + (ReloadSignal.isPending ? asked : pause) {
       try await Task.sleep(until: min(start + pause, .now + .milliseconds(100)))
@@ -79,9 +79,9 @@ struct Relay<Target: RelayTarget> {
     do {
       await client.use(try command.options.nodes.makeClient(keyFile: command.apiKeyFile))
       try await target.reload()
-      Terminal.note("the files were read again")
+      Terminal.note("the credential files were reloaded")
     } catch {
-      Terminal.complain("\(error) What was read before stays in use.")
+      Terminal.complain("\(error) The previous credentials stay in use.")
     }
   }
 
@@ -123,13 +123,14 @@ struct Relay<Target: RelayTarget> {
     if let stored = try await target.position(of: name) {
       if !hadPosition, command.options.after != nil {
         Terminal.note(
-          "--after counts only at the first start; the stored position is \(stored.next)")
+          "--after applies only at the first start; the stored position is \(stored.next)")
       }
       hadPosition = true
       return stored
     }
     guard !hadPosition else {
-      throw CommandFailure(.refused, "the stored position was removed; start again to begin anew.")
+      throw CommandFailure(
+        .refused, "the stored position was removed; restart the relay to start over.")
     }
     // Check the position with a node before storing it.
     let start = try await command.options.start(of: feed)
@@ -154,8 +155,8 @@ struct Relay<Target: RelayTarget> {
     let prefix = command.options.prefix ?? ""
     let lack: String? =
       if let stored {
-        "Up to the stored position it could read \(text(stored))."
-          + " Restore its rules, or \(target.wayToBeginAnew)"
+        "Up to the stored position it could read \(text(stored)). Restore its permissions, "
+          + "or \(target.wayToBeginAnew)"
       } else if !prefix.isEmpty, rights.events != [prefix] {
         "Give it read:events=\(prefix)"
       } else if target.needsEntries, rights.entries != rights.events {
@@ -164,8 +165,8 @@ struct Relay<Target: RelayTarget> {
     if let lack, !command.acceptRights {
       throw CommandFailure(
         .refused,
-        "the key may read \(text(rights)). \(lack)."
-          + " To go on with these rights, add --accept-rights."
+        "the key may read \(text(rights)). \(lack). To continue with these permissions, "
+          + "add --accept-rights."
       )
     }
     if rights.events != [prefix] || rights.entries != rights.events || stored != nil {

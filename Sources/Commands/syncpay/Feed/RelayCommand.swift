@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import CommandKit
 import LedgerRecords
 
@@ -7,27 +8,28 @@ struct RelayCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "relay",
     abstract: "Deliver the events to a webhook or to PostgreSQL.",
-    discussion: """
-      Delivers in order, and goes on from its stored position after any failure; --after counts \
-      only at the first start. While nodes or the receiver fail, it tries again with longer \
-      pauses. It ends with 1 if no further try can succeed, and says how to go on. Its position \
-      and its lag go to standard error. SIGHUP reads the files with keys, certificates, secrets \
-      and header fields again.
+    discussion: Help.text(
+      example: "syncpay relay --to postgres://relay@db/books --prefix wallets/",
+      """
+      The relay delivers events in order, retries with backoff, and continues from its stored \
+      position after any failure. It exits with 1 if no retry can succeed. SIGHUP reloads its \
+      keys, certificates, secrets and headers.
 
       A webhook gets each event at least once, as a CloudEvent with a Standard Webhooks signature. \
-      The secret is in SYNCPAY_WEBHOOK_SECRET or --secret-file. HTTPS_PROXY, HTTP_PROXY, ALL_PROXY \
-      and NO_PROXY count for it. PostgreSQL gets each exactly once, through psql; put its password \
-      in PGPASSWORD or ~/.pgpass.
-
-      Example: syncpay relay --to postgres://relay@db/books --prefix wallets/
-      """)
+      Its secret is in SYNCPAY_WEBHOOK_SECRET or --secret-file, and the usual proxy variables \
+      apply. PostgreSQL gets each event exactly once, through psql; put its password in PGPASSWORD \
+      or ~/.pgpass.
+      """,
+      page: "Events"))
 
   @OptionGroup var options: FeedOptions
 
-  @Option(help: ArgumentHelp("https://…, or postgres://…", valueName: "url"))
+  @Option(
+    help: ArgumentHelp(
+      "The receiver: a webhook's https:// URL, or a postgres:// URL.", valueName: "url"))
   var to: String
 
-  @Flag(help: "End when the events that exist at the start are delivered.")
+  @Flag(help: "Exit after delivering the events that exist at the start.")
   var once = false
 
   @Option(
@@ -35,12 +37,16 @@ struct RelayCommand: OperatorCommand {
       "File with the API key or token, instead of SYNCPAY_API_KEY.", valueName: "file"))
   var apiKeyFile: String?
 
-  @Flag(help: "Deliver what the key may read, also if that is less than asked for, or has changed.")
+  @Flag(
+    help: """
+      Continue even if the API key may not read all requested events, or its permissions have \
+      changed.
+      """)
   var acceptRights = false
 
   @Option(
     help: ArgumentHelp(
-      "If the receiver refuses this event once more, record it and go on. Repeatable.",
+      "If the receiver refuses this event again, record it as skipped and continue. Repeatable.",
       valueName: "position"))
   var skip: [String] = []
 

@@ -78,14 +78,22 @@ final class RelayMonitor: Sendable {
     }
     return [
       family(
-        .gauge, "lag_events", "Events of the log after the position, before the filters", now.lag),
-      family(.gauge, "position", "The last event that the relay has passed", now.next),
+        .gauge, "lag_events",
+        "Events in the log after the relay's position, including those that its filters exclude",
+        now.lag),
       family(
-        .gauge, "last_contact_timestamp_seconds", "When a node last said where the log ends",
+        .gauge, "position", "The sequence of the last event that the relay has processed",
+        now.next),
+      family(
+        .gauge, "last_contact_timestamp_seconds",
+        "When a node last reported the end of the log to the relay",
         now.end?.time),
-      family(.counter, "delivered_total", "Events that the receiver has taken", now.deliveredCount),
-      family(.counter, "skipped_total", "Events that were recorded instead", now.skippedCount),
-      family(.counter, "failures_total", "Tries that have failed", now.failureCount),
+      family(
+        .counter, "delivered_total", "Events that the receiver has accepted", now.deliveredCount),
+      family(
+        .counter, "skipped_total", "Events that were skipped with --skip instead of delivered",
+        now.skippedCount),
+      family(.counter, "failures_total", "Delivery attempts that have failed", now.failureCount),
     ]
   }
 }

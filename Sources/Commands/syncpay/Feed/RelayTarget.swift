@@ -82,7 +82,7 @@ extension CommandFailure {
   static func otherFeed(_ stored: String, in place: String, cure: String) -> CommandFailure {
     CommandFailure(
       .refused,
-      "the position in \(place) is of another cluster or other filters: \(stored). Use those, or"
-        + " another \(cure).")
+      "the position in \(place) belongs to another cluster or to other filters: \(stored). "
+        + "Use those, or another \(cure).")
   }
 }

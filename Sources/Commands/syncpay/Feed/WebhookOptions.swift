@@ -10,7 +10,8 @@ import PlainText
 struct WebhookOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "File with the secret: whsec_ and base 64. During a rotation it has several.",
+      "A file with the signing secret, as whsec_ and base 64. It can have several during a "
+        + "rotation.",
       valueName: "file"))
   var secretFile: String?
 
@@ -19,22 +20,23 @@ struct WebhookOptions: ParsableArguments {
 
   @Option(
     name: .customLong("to-ca"),
-    help: ArgumentHelp("File with the authorities of the receiver (PEM).", valueName: "file"))
+    help: ArgumentHelp("A PEM file with the CAs of the receiver's certificate.", valueName: "file"))
   var authorities: String?
 
   @Flag(help: "Allow http:// to another host.")
   var allowHttp = false
 
-  @Flag(help: "The position is this receiver's, although its URL has changed.")
+  @Flag(help: "Keep the stored position although the receiver's URL has changed.")
   var moved = false
 
   @Option(
     name: .customLong("header"),
-    help: ArgumentHelp("A further header field. Repeatable.", valueName: "'name: value'"))
+    help: ArgumentHelp("An additional HTTP header. Repeatable.", valueName: "'name: value'"))
   var headers: [String] = []
 
   @Option(
-    help: ArgumentHelp("File with such a field in each line, for secret ones.", valueName: "file"))
+    help: ArgumentHelp(
+      "A file with one HTTP header per line, for headers that are secret.", valueName: "file"))
   var headerFile: String?
 }
 
@@ -62,7 +64,7 @@ extension WebhookOptions {
     }
     guard server.url.hasPrefix("https:") || server.isLoopback || allowHttp else {
       throw CommandFailure(
-        .usage, "everybody on the way could read the events: use https://, or --allow-http.")
+        .usage, "the events would be sent unencrypted: use https://, or pass --allow-http.")
     }
     // The library escapes every % again if it finds one character that RFC 3986 §3.3 forbids.
     let given = Array(url[end...].prefix { $0 != "#" })

@@ -65,8 +65,8 @@ final class WebhookTarget: RelayTarget {
   var needsEntries: Bool { false }
 
   var wayToBeginAnew: String {
-    "remove \(options.state) and begin anew. From feature level 6 on, only an event that"
-      + " arrives again has a webhook-id that was used"
+    "remove \(options.state) and start over. From feature level 6 on, a webhook-id is only "
+      + "repeated for the same event"
   }
 
   func reload() async throws {
@@ -85,15 +85,16 @@ final class WebhookTarget: RelayTarget {
       let position = RelayPosition(stored), let name = stored["feed"]
     else {
       throw CommandFailure(
-        .refused, "\(path) has no position of a relay; remove it, and begin anew with --after.")
+        .refused,
+        "\(path) does not contain a relay's position; remove it, and start over with --after.")
     }
     guard name.description == feed else { throw .otherFeed("\(name)", in: path, cure: "--state") }
     guard let other = stored["to"]?.text, other != urlDigest else { return position }
     guard options.moved else {
       throw CommandFailure(
         .refused,
-        "the position in \(path) is of a receiver with another URL. Give each receiver its own"
-          + " --state. If it is the same one, add --moved.")
+        "the position in \(path) belongs to a receiver with another URL. Give each "
+          + "receiver its own --state. If it is the same one, add --moved.")
     }
     try store(position)
     return position
@@ -193,15 +194,17 @@ final class WebhookTarget: RelayTarget {
       return (RelayDelay(reason: "\(name): \(reason)"), !error.isUnsent)
     }
     guard answer.status != 410 else {
-      throw CommandFailure(.refused, "\(name) answered 410: it wants no more events.")
+      throw CommandFailure(.refused, "\(name) responded with 410, so it accepts no more events.")
     }
     guard !answer.isSuccess else { return nil }
     let hint =
       answer.status / 100 == 3
       ? ", and redirects are not followed"
-      : [400, 413, 422].contains(answer.status) ? " (if it always will, see --skip)" : ""
+      : [400, 413, 422].contains(answer.status)
+        ? " (if the receiver will never accept this event, see --skip)" : ""
     return (
-      RelayDelay(reason: "\(name) answered \(answer.status)\(hint)", retryAfter: answer.retryAfter),
+      RelayDelay(
+        reason: "\(name) responded with \(answer.status)\(hint)", retryAfter: answer.retryAfter),
       answer.status >= 400 && ![401, 407, 408, 425, 429, 502, 503, 504].contains(answer.status)
     )
   }

@@ -71,8 +71,8 @@ struct ExportCheck: Sendable {
   {
     guard let steps = try await steps(of: origin) else {
       let reason =
-        "it may be a step of an operation that this cluster has made; to check that, the"
-        + " client needs read:events"
+        "the row may be a posting of an operation that this cluster has already applied; "
+        + "to check that, the client needs read:events"
       return Dictionary(uniqueKeysWithValues: places.map { ($0, .refused(reason: reason)) })
     }
     let made = places.filter { place in steps.contains { $0.isMade(as: payments[place]) } }

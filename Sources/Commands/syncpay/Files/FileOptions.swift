@@ -5,7 +5,7 @@ import PaymentFiles
 struct FileOptions: ParsableArguments {
   @Option(
     name: .customLong("ids"),
-    help: "Write a copy of the file with ids that begin with this, and pay that.")
+    help: "Write a copy of the file with generated ids that have this prefix, and pay the copy.")
   var idPrefix: String?
 
   @Flag(help: "Pay nothing. Show how the file is read, or what one payment would do.")

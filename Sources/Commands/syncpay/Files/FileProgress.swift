@@ -5,7 +5,7 @@ struct FileProgress {
   private let noun: String
   private let start: ContinuousClock.Instant = .now
 
-  /// `noun` says what is counted, such as "payments".
+  /// Creates a progress display. `noun` says what is counted, such as "payments".
   init(_ noun: String) { self.noun = noun }
 
   /// `done` and `total` give the bar, and have any unit. There is no bar without a total.

@@ -13,7 +13,8 @@ struct FileSender: Sendable {
   /// The outcomes that are known without sending, keyed by the row's position in the file.
   private var decided: [Int: FileOutcome] = [:]
 
-  /// `hasDates` says whether the payments have value dates, which lists of payments would ignore.
+  /// Creates a sender. `hasDates` says whether the payments have value dates, which lists of
+  /// payments would ignore.
   init(_ reader: Reader, hasDates: Bool) {
     (self.reader, self.hasDates) = (reader, hasDates)
     payer = BatchPayer(
@@ -49,8 +50,8 @@ struct FileSender: Sendable {
     return found
   }
 
-  /// `rows` are the positions of the payments in the file. `first` is the position of the first
-  /// node.
+  /// Sends some payments. `rows` are the positions of the payments in the file. `first` is the
+  /// position of the first node.
   func pay(
     _ part: [ReadPayment], rows: [Int], startingAt first: Int = 0
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {

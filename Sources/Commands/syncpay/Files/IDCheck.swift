@@ -49,8 +49,8 @@ struct IDCheck: Sendable {
       }
       guard let records = try await known(wanted.map(\.id)) else {
         Terminal.complain(
-          "warning: this client may not read payments, so it cannot ask whether --ids \(prefix) was"
-            + " used before.")
+          "warning: this client may not read payments, so it cannot check whether --ids "
+            + "\(prefix) was used before.")
         return false
       }
       for case (let (id, payment), let record?) in zip(wanted, records) {

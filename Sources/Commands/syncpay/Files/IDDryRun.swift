@@ -51,7 +51,7 @@ struct IDDryRun: Sendable {
         return parsed[rest]
       }
       guard found.count == part.count, lines.count == part.count else {
-        throw CommandFailure(.unreachable, "the answer to a dry run does not fit the request.")
+        throw CommandFailure(.unreachable, "the response to a dry run does not match the request.")
       }
       if let item = found.first(where: { $0["http_status"]?.integer ?? 200 >= 500 }) {
         throw CommandFailure(

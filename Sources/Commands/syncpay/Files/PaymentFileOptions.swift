@@ -7,7 +7,9 @@ import PaymentFiles
 
 /// The options of `syncpay pay --file` and `syncpay import` that say how a file is read.
 struct PaymentFileOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("Pay nothing unless the file has so many rows.", valueName: "count"))
+  @Option(
+    help: ArgumentHelp(
+      "Pay nothing unless the file has exactly this many rows.", valueName: "count"))
   var expectCount: Int?
 
   @Option(
@@ -28,22 +30,23 @@ struct PaymentFileOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Do not read this column. Repeatable.", valueName: "column"))
   var ignoreColumn: [String] = []
 
-  @Flag(help: "An apostrophe before = + - or @ is a part of the text.")
+  @Flag(help: "Keep an apostrophe before = + - or @ as part of the text.")
   var rawText = false
 
-  @Flag(help: "An apostrophe before = + - or @ guards a formula, as in an export.")
+  @Flag(help: "Remove an apostrophe before = + - or @, which exports add to escape formulas.")
   var guardedText = false
 
-  @Flag(help: "Names that look alike are meant to be different accounts.")
+  @Flag(help: "Accept names that look alike as different accounts.")
   var allowSimilarNames = false
 
   @Flag(
     name: .customLong("allow-spreadsheet-ids"),
-    help: "Ids that look like dates, and ids and names like 2.02E+18, are meant.")
+    help: "Accept ids that look like dates, and ids and names like 2.02E+18.")
   var allowSpreadsheetIDs = false
 
   @Flag(
-    name: .customLong("compact-ibans"), help: "Read IBANs without their spaces, and in capitals.")
+    name: .customLong("compact-ibans"),
+    help: "Remove the spaces from IBANs, and convert them to capitals.")
   var compactIBANs = false
 
   /// The name of an option that was given.
@@ -61,7 +64,7 @@ struct PaymentFileOptions: ParsableArguments {
 
   func validate() throws {
     guard !rawText || !guardedText else {
-      throw ValidationError("say either --raw-text or --guarded-text.")
+      throw ValidationError("--raw-text and --guarded-text cannot be combined.")
     }
     _ = try reading(idPrefix: nil)
   }
@@ -70,7 +73,8 @@ struct PaymentFileOptions: ParsableArguments {
   func reading(idPrefix: String?) throws -> ReadingOptions {
     if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
       throw ValidationError(
-        "--ids '\(idPrefix)' gives no valid ids. \(PaymentProblem.transactionIDInvalid.sentence).")
+        "--ids '\(idPrefix)' would generate invalid ids. "
+          + "\(PaymentProblem.transactionIDInvalid.sentence).")
     }
     var options = ReadingOptions()
     for text in column {

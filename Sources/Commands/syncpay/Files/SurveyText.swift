@@ -50,7 +50,7 @@ extension FileSurvey {
   /// Throws if the file is not what `--expect-count` and `--expect-total` say.
   func require(_ options: PaymentFileOptions, mark: DecimalMark?) throws(FileFault) {
     func differs(_ option: String) -> FileFault {
-      FileFault("\(option) is not what the file has, which is \(sentence)")
+      FileFault("\(option) does not match the file, which has \(sentence)")
     }
     if let count = options.expectCount, count != rowCount {
       throw differs("--expect-count \(count)")
@@ -76,8 +76,8 @@ extension FileSurvey {
         let amount = AmountText(Array(digits.utf8)), expected[code] == nil
       else {
         throw FileFault(
-          "--expect-total '\(text)': give one sum for each currency, like EUR=1330.50. The file has"
-            + " \(sentence)")
+          "--expect-total '\(text)': specify one sum for each currency, like EUR=1330.50. "
+            + "The file has \(sentence)")
       }
       let number: [UInt8]
       let decimals = totals.keys.first { $0.code == code }?.exponent

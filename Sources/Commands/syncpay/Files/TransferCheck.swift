@@ -94,7 +94,7 @@ struct TransferCheck {
       others.removeAll { decided[count + $0] != nil }
     }
     if let place = others.first {
-      throw Self.fault(part[place], "had another payment or another date in this place")
+      throw Self.fault(part[place], "had another payment or another date at this position")
     }
   }
 

@@ -46,8 +46,8 @@ struct BalanceCheck {
     }
   }
 
-  /// Returns the balances that differ from the ledger's with the added rows, by day. `missing`:
-  /// accounts that are known not to exist.
+  /// Returns the balances that differ from the ledger's with the added rows, by day. `missing`
+  /// lists accounts that are known not to exist.
   func differences(asking reader: Reader, missing: Set<AccountKey> = []) async throws
     -> [Difference]
   {

@@ -107,7 +107,8 @@ final class FileCheck {
 
   // MARK: - Dry runs
 
-  /// `triesForce`: an earlier run may have sent rows with `force`, which is part of their contents.
+  /// Checks rows against the ledger. With `triesForce`, an earlier run may have sent rows with
+  /// `force`, which is part of their contents.
   private static func verdicts(on part: FileRows.Part, _ sender: FileSender, triesForce: Bool)
     async throws -> [Verdict]
   {
@@ -162,7 +163,8 @@ final class FileCheck {
     case .unknownAccount, .accountFrozen, .accountClosed, .insufficientFunds, .aboveCeiling,
       .aboveSpendingLimit:
       return .stoppedByAccount(known)
-    case .idReused: return .problem(code: code, reason: "the ledger has the id with other contents")
+    case .idReused:
+      return .problem(code: code, reason: "the ledger already has this id with other contents")
     case .periodClosed: return .problem(code: code, reason: "the day is closed")
     default: return .problem(code: code, reason: item["error"]?.text ?? Rejection(known).reason)
     }

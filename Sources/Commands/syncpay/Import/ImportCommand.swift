@@ -12,10 +12,12 @@ import SegmentLog
 struct ImportCommand: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "import", abstract: "Import the history of another ledger.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay import history.csv --balances month-ends.csv --open-accounts --dry-run",
+      """
       Reads the same files as 'syncpay pay --file'. A column value_date or date gives the day of \
-      each row, and a time with an offset is converted to the zone of the books. Columns named \
-      metadata.KEY become metadata.
+      each row, and a time with an offset is converted to the time zone of the books. Columns \
+      named metadata.KEY become metadata.
 
       Nothing is sent until the whole file has been checked against the ledger. After an \
       interruption, run the same command again: it continues, and books nothing twice. --timeout \
@@ -24,9 +26,8 @@ struct ImportCommand: OperatorCommand {
       Exit codes: 0 the ledger has all rows, and the balances agree; 1 rows would be or were \
       rejected, or balances differ; 2 no definite response in time; 64 the command line is \
       invalid, or a file is ambiguous or cannot be read.
-
-      Example: syncpay import history.csv --balances month-ends.csv --open-accounts --dry-run
-      """)
+      """,
+      page: "Migrate"))
 
   @Argument(help: "The payments, oldest first; - is standard input.")
   var file: String
@@ -42,21 +43,21 @@ struct ImportCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "CSV with the balances that must result: date, account, currency, balance.", valueName: "file"
+      "A CSV file with the expected balances: date, account, currency, balance.", valueName: "file"
     ))
   var balances: String?
 
-  @Option(name: .customLong("from"), help: "The account that pays where the file names none.")
+  @Option(name: .customLong("from"), help: "The account that pays, for rows without a sender.")
   var sender: String?
 
   @Option(
-    help: "The currency where the file names none.",
+    help: "The currency for rows without one.",
     transform: { NameText.trimmed($0).uppercased() })
   var currency: String?
 
   @Option(
     name: .customLong("ids"),
-    help: "Give the rows without an id one of this text and their position.")
+    help: "Generate an id for each row that has none, from this prefix and the row's position.")
   var idPrefix: String?
 
   @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
@@ -128,7 +129,7 @@ struct ImportCommand: OperatorCommand {
     let periods: JSONDocument = try await reader.get("/v1/periods")
     guard let zone = periods["zone"]?.text,
       let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) })
-    else { throw CommandFailure(.refused, "the node does not report the zone of the books.") }
+    else { throw CommandFailure(.refused, "the node does not report the time zone of the books.") }
     var options: ReadingOptions = try fileOptions.reading(idPrefix: idPrefix)
     (options.sender, options.currency, options.decimalMark) = (sender, currency, decimalMark)
     (options.isHistory, options.today) = (true, today.description)

@@ -12,7 +12,7 @@ struct MirrorReader {
   /// The maximum number of proposed ids that are looked up. If a later one is already used, it is
   /// refused when it is paid.
   private static let lookupCountMax = 1000
-  private static let unreadable = CommandFailure(.refused, "the node's answer has no entries.")
+  private static let unreadable = CommandFailure(.refused, "the node's response has no entries.")
 
   private let reader: Reader
   private let account: String
@@ -32,7 +32,7 @@ struct MirrorReader {
       let accounts = try await reader.get("/v1/accounts", [("prefix", account), consistency])
       let own = (accounts["accounts"]?.elements ?? []).filter { $0["account"]?.text == account }
       guard own.count == 1 else {
-        throw CommandFailure(.usage, "the statements name no currency: give --currency.")
+        throw CommandFailure(.usage, "the statements name no currency: pass --currency.")
       }
       code = own[0]["currency"]?.text
     }
@@ -87,9 +87,9 @@ struct MirrorReader {
       guard all.count <= Self.countMax else {
         throw CommandFailure(
           .usage,
-          "\(account) has more than \(ReportText.grouped(Self.countMax)) entries from"
-            + " \(days.lowerBound)"
-            + " through \(days.upperBound): take a shorter period, or a lower --transit.")
+          "\(account) has more than \(ReportText.grouped(Self.countMax)) entries from "
+            + "\(days.lowerBound) through \(days.upperBound): choose a shorter period, or a "
+            + "lower --transit.")
       }
       cursor = try TransactionPage(page).cursor(after: cursor)
       guard cursor == nil else { continue }

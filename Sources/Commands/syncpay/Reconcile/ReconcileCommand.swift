@@ -12,12 +12,13 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   static let configuration = CommandConfiguration(
     commandName: "reconcile",
     abstract: "Compare a bank's statements with the account that mirrors it.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay reconcile --account bank november.xml --propose fees.csv",
+      """
       Reads camt.052, .053 and .054, MT940, BAI2, OFX and CSV. It changes nothing. The exit status \
-      is 0 if all is explained, 1 if not, and 64 if a file cannot be read.
-
-      Example: syncpay reconcile --account bank november.xml --propose fees.csv
-      """)
+      is 0 if everything is reconciled, 1 if not, and 64 if a file cannot be read.
+      """,
+      page: "MonthEnd"))
 
   @Argument(help: ArgumentHelp("The statements; - is standard input.", valueName: "file"))
   var files: [String]
@@ -25,16 +26,20 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   @Option(help: ArgumentHelp("The account that mirrors the one at the bank.", valueName: "name"))
   var account: String?
 
-  @Flag(help: "Print what the files have, and ask no cluster.")
+  @Flag(help: "Print the statements' entries without contacting a cluster.")
   var show = false
 
   @Option(
     help: ArgumentHelp(
-      "The bank's number of the account, if the files have several. Repeatable.",
+      "The account number at the bank, if the files have several accounts. Repeatable.",
       valueName: "number"))
   var bankAccount: [String] = []
 
-  @Option(help: "With mirror, the default, money at the bank is a negative balance of the account.")
+  @Option(
+    help: """
+      The account's sign convention. With 'mirror', the default, money at the bank is a negative \
+      balance.
+      """)
   var sign: Mirror.Sign?
 
   @Option(
@@ -47,21 +52,26 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     transform: Day.typed)
   var through: Day?
 
-  @Option(help: ArgumentHelp("Most days between two entries that no id links.", valueName: "days"))
+  @Option(
+    help: ArgumentHelp(
+      "The maximum number of days between two entries that are matched without an id.",
+      valueName: "days"))
   var window = 5
 
   @Option(
     help: ArgumentHelp(
-      "So many days around the period are searched for items in transit.", valueName: "days"))
+      "Search this many days before and after the period for items in transit.", valueName: "days"))
   var transit = 45
 
   @Option(
     help: ArgumentHelp(
-      "CSV with the matches that a person has decided: bank_id, ledger_id, note.", valueName: "file"
+      "A CSV file with manual matches: bank_id, ledger_id, note.", valueName: "file"
     ))
   var matches: String?
 
-  @Option(help: ArgumentHelp("Write what only the bank has as a payment file.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp(
+      "Write the entries that only the bank has to this payment file.", valueName: "file"))
   var propose: String?
 
   @Option(
@@ -72,7 +82,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
 
   @Option(
     help: ArgumentHelp(
-      "With --show, write how a CSV file is read, for --layout.", valueName: "file"))
+      "With --show, save how the CSV file was read, so that you can pass it as --layout.",
+      valueName: "file"))
   var writeLayout: String?
 
   @Option(help: ArgumentHelp("The other account of the proposed payments.", valueName: "name"))
@@ -86,10 +97,10 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
 
   func validate() throws {
     guard show || !NameText.trimmed(account ?? "").isEmpty else {
-      throw ValidationError("name the --account that mirrors the bank's, or say --show.")
+      throw ValidationError("pass the --account that mirrors the bank account, or --show.")
     }
     guard !show || propose ?? matches == nil else {
-      throw ValidationError("--show compares nothing: leave out --propose and --matches.")
+      throw ValidationError("--show compares nothing: omit --propose and --matches.")
     }
     guard (0...366).contains(window), (0...3660).contains(transit) else {
       throw ValidationError("--window must be 0 to 366, and --transit 0 to 3660.")
@@ -98,7 +109,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       throw ValidationError("--write-layout needs --show and one file.")
     }
     if let writeLayout, writeLayout == "-" || Files.areSame(files[0], writeLayout) {
-      throw ValidationError("--write-layout needs a file of its own.")
+      throw ValidationError("--write-layout must not name an input file.")
     }
     guard propose != nil || proposeAnyway.isEmpty else {
       throw ValidationError("--propose-anyway needs --propose.")
@@ -111,7 +122,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     }
     guard propose != "-", !inputs.contains(where: { Files.areSame($0, propose) })
     else {
-      throw ValidationError("--propose needs a file of its own.")
+      throw ValidationError("--propose must not name an input file.")
     }
   }
 
@@ -210,8 +221,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
         "Not proposed, because \(first.why): \(first.id)"
           + (proposal.withheld.count > 1
             ? "; the report has \(proposal.withheld.count - 1) more" : "")
-          + ". Give a statement with balances for the whole period, decide with --matches, or say"
-          + " --propose-anyway ID if the ledger lacks the entry."
+          + ". Specify a statement with balances for the whole period, decide with "
+          + "--matches, or pass --propose-anyway ID if the ledger lacks the entry."
       )
     }
     let count = proposal.payments.count

@@ -29,16 +29,20 @@ struct StatementFileOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "What a text in CSV means: debit, credit, booked or unbooked; or that its row is an entry or"
-        + " a balance, or is to skip. For example debit=Outgoing. Repeatable.",
+      "The meaning of a word in the CSV file, such as debit=Outgoing: debit, credit, "
+        + "booked, unbooked, entry, balance or skip. Repeatable.",
       valueName: "meaning=text"))
   var word: [String] = []
 
   @Option(
-    help: "What gives the directions in CSV: negative debits (amount), negative credits, or words.")
+    help: """
+      How the CSV file marks debits: as negative amounts (amount), as positive ones (reversed), \
+      or with words (column).
+      """)
   var signs: BankFileOptions.Signs?
 
-  @Option(help: "Whether the fees in CSV are to be taken off the amounts.")
+  @Option(
+    help: "Whether the fees in the CSV file are separate from the amounts, or included in them.")
   var fees: BankFileOptions.Fees?
 
   @Option(
@@ -49,7 +53,7 @@ struct StatementFileOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Read the options for the files from here; the command line overrides them.",
+      "Read the file options from this layout file; the command line overrides them.",
       valueName: "file"))
   var layout: String?
 

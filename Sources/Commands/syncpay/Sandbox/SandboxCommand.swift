@@ -10,13 +10,14 @@ struct SandboxCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "sandbox",
     abstract: "Run a temporary ledger for tests, with a clock that you can move.",
-    discussion: """
-      Example: syncpay sandbox --port 0 --time 2030-01-15T09:00:00Z
-
+    discussion: Help.text(
+      example: "syncpay sandbox --port 0 --time 2030-01-15T09:00:00Z",
+      """
       It prints its URL once it is ready. POST /v1/sandbox/clock moves its time forward, and POST \
       /v1/sandbox/reset empties it. It removes its data when you stop it, or when its parent \
-      process ends. See Testing.md in the manual.
-      """)
+      process ends.
+      """,
+      page: "Testing"))
 
   @Option(help: "The port to listen on; 0 picks a free one.")
   var port: UInt16 = 5001

@@ -46,7 +46,7 @@ final class Witness: Sendable {
         || note.flatMap({ try? signer.key.time(ofSignatureUnder: $0) }) != nil
     else {
       throw CommandFailure(
-        .refused, "\(knownPath) is damaged, or was cosigned under another name than \(name).")
+        .refused, "\(knownPath) is corrupted, or was cosigned under another name than \(name).")
     }
     self.signer = signer
     known = Mutex(note)
@@ -77,7 +77,7 @@ final class Witness: Sendable {
   func add(_ text: String) -> Answer {
     guard let request = try? ConsistencyFile(parsing: text), request.path.count < 64,
       let checkpoint = try? Checkpoint(parsing: request.checkpoint.text)
-    else { return Answer(400, "that is no request of C2SP tlog-witness") }
+    else { return Answer(400, "the request does not follow C2SP tlog-witness") }
     let trust: MemberTrust
     do { trust = try SignedCheckpoints.trust(policy, succession, in: files) } catch {
       report(error.description)
@@ -96,7 +96,7 @@ final class Witness: Sendable {
       let verdict = WitnessVerdict(request, for: checkpoint, known: last)
       switch verdict {
       case .consistent: return cosign(request.checkpoint, &known)
-      case .sizesReversed: return Answer(400, "the old size is above the checkpoint's")
+      case .sizesReversed: return Answer(400, "the old size is greater than the checkpoint's size")
       case .otherSize(let size):
         return Answer(409, "\(size)", type: "text/x.tlog.size")
       case .fork, .unproven: return refuse(request, isFork: verdict == .fork, known)
@@ -139,8 +139,8 @@ final class Witness: Sendable {
       isFork
         ? "FORK: the nodes have signed two different histories of the first \(request.oldSize)"
           + " events. \(kept)"
-        : "a checkpoint is refused: its proof does not continue the first \(request.oldSize)"
-          + " events. That is a fork, or a false request. \(kept)")
+        : "a checkpoint is refused: its proof does not continue the first "
+          + "\(request.oldSize) events. That is a fork, or an invalid request. \(kept)")
     return Answer(422, "this log does not continue the one that the witness has cosigned")
   }
 

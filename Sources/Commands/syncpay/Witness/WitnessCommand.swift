@@ -12,17 +12,18 @@ struct WitnessCommand: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "witness",
     abstract: "Cosign a cluster's checkpoints, and refuse a changed history.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay witness --name audit.example.com --policy trusted.txt --state witness",
+      """
       A witness of C2SP tlog-witness, for an auditor's own machine. It remembers the last \
       checkpoint, and cosigns a new one only if the log continues it. It sees no payments.
 
       At the start it prints the entry for the nodes' setting evidence.witnesses, and the line for \
       trust policies. A fork is reported on standard error, kept in the file 'fork' of its \
-      directory, and makes GET /health answer 409. GET /checkpoint gives the last checkpoint, \
+      directory, and makes GET /health return 409. GET /checkpoint returns the last checkpoint, \
       and so does /HASH/checkpoint, with the SHA-256 of its origin in hexadecimal.
-
-      Example: syncpay witness --name audit.example.com --policy trusted.txt --state witness
-      """)
+      """,
+      page: "Audit"))
 
   @Option(help: "The witness's name, which is part of its key.")
   var name: String
@@ -39,10 +40,12 @@ struct WitnessCommand: OperatorCommand {
       valueName: "file"))
   var succession: [String] = []
 
-  @Option(help: ArgumentHelp("Where the key and the last checkpoint are.", valueName: "directory"))
+  @Option(
+    help: ArgumentHelp(
+      "The directory for the witness's key and its last checkpoint.", valueName: "directory"))
   var state = "syncpay-witness"
 
-  @Option(help: ArgumentHelp("Where to listen.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("The address to listen on.", valueName: "host:port"))
   var listen = "127.0.0.1:7380"
 
   func perform() async throws {
@@ -50,7 +53,9 @@ struct WitnessCommand: OperatorCommand {
     try Files.makeDirectory(state)
     let lock: DirectoryLock
     do { lock = try DirectoryLock(state) } catch {
-      let reason = DirectoryLock.isTaken(error) ? "another witness uses it" : "it cannot be written"
+      let reason =
+        DirectoryLock.isTaken(error)
+        ? "another witness is using the directory" : "it cannot be written"
       throw CommandFailure(.refused, "\(state): \(reason).")
     }
     let witness = try Witness(name: name, directory: state, policy: policy, succession: succession)

@@ -7,10 +7,11 @@ package typealias RecordReader =
     first: EventSequence, records: [UInt8]
   )
 
-/// Makes one file of old ids again, without a replay: the log has the ids, and the results of its
-/// segments have the outcomes (<doc:OldTransactions>).
+/// Rebuilds one file of old ids without a replay: the log has the ids, and the results files have
+/// the outcomes (<doc:OldTransactions>).
 ///
-/// It writes complete files for parts of the events and merges them, so a later start keeps them.
+/// It writes a complete file for each range of events and then merges the files, so finished work
+/// survives a restart.
 struct IDRebuild: ~Copyable {
   /// The maximum number of ids in memory, beyond those of one segment.
   private static let pieceCountMax = 2 << 20

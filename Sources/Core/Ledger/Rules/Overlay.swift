@@ -205,8 +205,8 @@ struct Overlay: Sendable {
     steps.append(facts)
   }
 
-  /// Makes the two entries of a step between accounts that exist. `holdCount`: 1 if it opens a
-  /// hold, −1 if it ends one.
+  /// Makes the two entries of a step between accounts that exist. `holdCount` is 1 if the step
+  /// opens a hold, and −1 if it ends one.
   mutating func post(
     _ type: StepType, _ minorUnits: Int128, between parties: Pair, heldChange: Int128 = 0,
     holdCount: Int = 0, holdTotal: Int128 = 0

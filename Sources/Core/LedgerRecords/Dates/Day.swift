@@ -16,8 +16,8 @@ package struct Day: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStrin
 
   package init(_ number: Int) { self.number = number }
 
-  /// Creates the day of a time in UTC, from ``first`` to ``last``. `offset`: seconds to add to the
-  /// time.
+  /// Creates the day of a time in UTC, from ``first`` to ``last``. `offset` seconds are added to
+  /// the time.
   package init(at nanoseconds: Int64, offset: Int = 0) {
     number = min(max(Int(nanoseconds / 1_000_000_000) + offset, 0) / 86_400, Self.last.number)
   }

@@ -159,7 +159,7 @@ extension AccessChange: EventContent {
       switch action {
       case .setRules(let principal, let rules):
         rules.isEmpty
-          ? "\(principal) may do nothing"
+          ? "\(principal) has no permissions"
           : "\(principal) may \(rules.map(\.shown).joined(separator: ", "))"
       case .addKey(let key): "API key \(APIKey.text(ofID: key.id)) for \(key.principal)"
       case .removeKey(let id): "API key \(APIKey.text(ofID: id)) revoked"

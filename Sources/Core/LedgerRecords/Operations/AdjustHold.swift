@@ -41,7 +41,7 @@ extension AdjustHold: MoneyOperation {
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
     (expected, isForced) = (try ExpectedTotal(fields), try fields.flag("force") ?? false)
     guard amount != nil || timeoutSeconds != nil else {
-      throw .field("amount", fault: "missing", sentence: "Give amount, timeout_seconds, or both")
+      throw .field("amount", fault: "missing", sentence: "Specify amount, timeout_seconds, or both")
     }
   }
 

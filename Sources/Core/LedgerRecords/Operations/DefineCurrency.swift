@@ -32,7 +32,8 @@ extension DefineCurrency: EntrylessOperation {
     else {
       throw .invalid(
         "currency",
-        "no currency of ISO 4217, and 2 to 15 capital letters, digits or _, beginning with a letter"
+        "a code outside ISO 4217, with 2 to 15 capital letters, digits or _, beginning "
+          + "with a letter"
       )
     }
     self.currency = currency

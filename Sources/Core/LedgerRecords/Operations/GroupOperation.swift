@@ -62,7 +62,8 @@ extension GroupOperation: OperationContent {
     guard fields.byteCount <= Self.byteCountMax / 2 || payload.count <= Self.byteCountMax else {
       throw .field(
         "operations", fault: "too_large",
-        sentence: "A group may take \(Self.byteCountMax) bytes in the log; shorten its texts")
+        sentence: "A group may take at most \(Self.byteCountMax) bytes in the log; shorten its "
+          + "references and metadata")
     }
   }
 

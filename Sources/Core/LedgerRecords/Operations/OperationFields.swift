@@ -183,7 +183,7 @@ package struct OperationFields: Sendable {
     if let value = given(name) {
       if case .text(text) = value { return }
       throw .field(
-        name, fault: "differs", sentence: "Field \(name) differs from \(place); give only one")
+        name, fault: "differs", sentence: "Field \(name) differs from \(place); specify only one")
     }
     let added = Member(name: FieldName(name), spelling: nil, place: .decoded(values.count))
     members.removeAll { $0.name == added.name }

@@ -124,13 +124,14 @@ package struct Rejection: Error, Hashable, Sendable {
     case .accountExists: "change it instead"
     case .aboveSpendingLimit: "raise the limit, or wait until it resets"
     case .versionDiffers, .checkFailed, .amountChanged: "read it again"
-    case .holdUnknown, .paymentUnknown: "in a group, name its member too"
-    case .holdCaptured: "refund that, or make a new hold"
+    case .holdUnknown, .paymentUnknown: "for a leg of a group, also specify member"
+    case .holdCaptured: "refund the capture, or make a new hold"
     case .holdVoided, .holdExpired: "make a new hold, or force a capture with an amount"
     case .aboveHold: "adjust the hold, or force the capture"
     case .belowCaptured: "void the hold to release the rest"
     case .holdsOpen: "void them first"
-    case .periodClosed: faulty == .through ? nil : "give it an open day, and a new id"
+    case .periodClosed:
+      faulty == .through ? nil : "use a value date in an open period, and a new id"
     case .periodNotOver: "close it later, with a new id"
     case .zoneDiffers: "close it again, with a new id"
     case .periodChanged: "review them, and close with a new id"
@@ -169,11 +170,12 @@ package struct Rejection: Error, Hashable, Sendable {
     case .holdCaptured: ("hold", "a capture has ended the hold")
     case .holdVoided: ("hold", "the hold was voided")
     case .holdExpired: ("hold", "the hold has expired")
-    case .amountTooPrecise: ("amount", "the amount has more decimals than the original's currency")
+    case .amountTooPrecise:
+      ("amount", "the amount has more decimals than the currency of the referenced operation")
     case .aboveHold: ("amount", "the amount is more than remains of the hold")
     case .belowCaptured: ("amount", "the new total must be more than was captured")
     case .paymentUnknown: ("payment", "no applied payment or capture has this id")
-    case .aboveRefundable: ("amount", "less than that remains to be refunded")
+    case .aboveRefundable: ("amount", "the amount is more than remains to be refunded")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
     case .holdsOpen: ("state", "only an account without open holds can be closed")
     case .checkFailed: (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")
@@ -183,9 +185,9 @@ package struct Rejection: Error, Hashable, Sendable {
       (
         "value_date",
         faulty == .through
-          ? "that day is closed already" : "its date is closed"
+          ? "that day is closed already" : "its date is in a closed period"
       )
-    case .periodNotOver: ("through", "that day is not certainly over")
+    case .periodNotOver: ("through", "that day may not have ended yet")
     case .zoneDiffers: (nil, "the rule books.zone has just changed")
     case .periodChanged: ("unchanged_since", "the figures may have changed")
     case .aboveSpendingLimit: ("amount", "the sender\(name) would exceed its spending limit")

@@ -18,7 +18,7 @@ package struct ShownFields {
   let hiddenMembers: Set<Int>
   private let firstUnits: Int128?
 
-  /// `moved` is the minor units of the first step, if only they are known.
+  /// Creates the fields for a caller that knows only `moved`, the minor units of the first step.
   package init(
     _ amounts: AmountStyle, moved: Int128? = nil, steps: [NamedEntry] = [],
     hiddenMembers: Set<Int> = []

@@ -113,7 +113,7 @@ public enum PaymentProblem: Error, Hashable, Sendable {
     case .missing(let field): "Field \(field.rawValue) is missing; add it to the request"
     case .notText(let field): "Field \(field.rawValue) must be a JSON string"
     case .empty(let field):
-      "\(field.label) must not be empty; give at least one character that is not white space"
+      "\(field.label) must not be empty; specify at least one character that is not white space"
     case .tooLong(let field):
       "\(field.label) must have at most \(field.scalarCountMax) characters; shorten it"
     case .invalid(let field):

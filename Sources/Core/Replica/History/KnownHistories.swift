@@ -9,8 +9,9 @@ package struct Outdatedness: Hashable, Sendable {
   package let peer: NodeID
   /// The peer's restore marks.
   package let marks: RestoreLineage
-  /// Whether the proof still holds after a restart, because the peer has proved its key and its
-  /// marks continue this node's. Other proofs may lapse when further nodes are restored.
+  /// Whether the proof still holds after a restart, because the peer has proved that it holds its
+  /// key and its marks continue this node's. Other proofs may lapse when further nodes are
+  /// restored.
   package let isLasting: Bool
 
   /// The proof as a node stores it: the peer's number and the line of its marks.
@@ -33,8 +34,8 @@ struct KnownHistories {
   /// A peer whose committed log differs from this node's.
   struct Divergence {
     let history: PeerHistory
-    /// Whether the peer has proved the key that this node's log names. Otherwise it has only
-    /// responded at that member's address.
+    /// Whether the peer has proved that it holds the key that this node's log names. Otherwise it
+    /// has only responded at that member's address.
     let isAuthenticated: Bool
   }
 

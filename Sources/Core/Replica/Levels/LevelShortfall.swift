@@ -17,8 +17,8 @@ package struct LevelShortfall: Hashable, Sendable {
   /// Returns the reason as a clause, for clients and operators. `name` is that of the member.
   package func reason(name: String) -> String {
     guard let announced else {
-      return "feature level \(needed) is needed, and \(name) does not answer, so its level is not"
-        + " known: start it with a version that has this level, or remove it"
+      return "feature level \(needed) is needed, and \(name) does not respond, so its level is "
+        + "not known: start it with a version that has this level, or remove it"
     }
     return "feature level \(needed) is needed, and \(name) has level \(announced): upgrade it"
   }

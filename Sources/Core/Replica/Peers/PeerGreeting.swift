@@ -88,7 +88,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .otherCluster: "it belongs to another cluster"
     case .noCommonVersion: "it supports no version of the peer protocol that this node supports"
     case .meantForAnother: "its greeting is addressed to another node number"
-    case .falseProof: "its signature does not match the public key it sent"
+    case .falseProof: "its signature does not match the public key that it sent"
     case .otherDirectory: "its data directory is not the one recorded for its node number"
     case .otherKey: "its key is not the one recorded for its node number"
     case .identityOfAnother: "its data directory or key belongs to another node number"
@@ -100,7 +100,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
       "its greeting does not name the certificate that it presented: another host may be between"
         + " the two nodes"
     case .certificateOfAnother: "its certificate does not identify it as that node of this cluster"
-    case .certificateInvalid: "its certificate has expired, or its authority is no longer trusted"
+    case .certificateInvalid: "its certificate has expired, or its CA is no longer trusted"
     case .versionTooOld: "its version has a lower feature level than the log: upgrade it"
     case .starting: "this node is starting"
     case .otherHistory: "its log has another history, and one of the two was restored"
@@ -145,8 +145,8 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
       "peer.certificate does not identify this node: issue one for this node number and this"
         + " cluster.name (syncpay pki issue)"
     case .certificateInvalid:
-      "this node's certificate has expired, or the peer does not trust its authority any more:"
-        + " renew it (syncpay pki renew)"
+      "this node's certificate has expired, or the peer does not trust its CA any more: "
+        + "renew it (syncpay pki renew)"
     case .versionTooOld:
       "the cluster uses features that this node's version does not know: upgrade the node to a"
         + " version with the log's feature level (syncpay members list)"

@@ -90,14 +90,14 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   package var sentence: String {
     switch self {
     case .noLeader: "No leader is known; a majority of the voters must be up"
-    case .notReady: "The leader is not ready; ask again"
-    case .changing: "An earlier change of members is under way; ask again when it is over"
+    case .notReady: "The leader is not ready; retry"
+    case .changing: "An earlier change of members is under way; retry when it is over"
     case .malformed:
       "The member list is invalid: each node needs one role and its own address, there can be at"
         + " most 15 voters and 15 learners, and a new number is at most 100 above the greatest one"
     case .noVoters: "The last voter cannot be removed"
     case .notLearner: "Only a learner can become a voter; add it as a learner first"
-    case .behind: "The learner is down, or has not caught up with the log yet; ask again later"
+    case .behind: "The learner is down, or has not caught up with the log yet; retry later"
     case .wouldStop: "Too few of the voters after this change are up: the cluster could stop"
     case .unchanged: "The requested state is already in effect"
     case .unknownMember: "No member has that number"
@@ -106,14 +106,15 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .valueInvalid: "The value is outside the allowed range"
     case .inDoubt: "The request was started, but its result is not known; check the members"
     case .logNotAhead:
-      "The log's time is not ahead of the clocks of a majority: there is nothing to step"
+      "The log's time is not ahead of the clocks of a majority: it does not need to be set back"
     case .membersTooOld:
-      "Not every member has announced a version that knows this: the first time, all members must"
-        + " be updated and running"
-    case .otherMember: "A node makes its keys itself: send the request to that node"
+      "Not every member has announced a version that supports this: for its first use, all "
+        + "members must be upgraded and running"
+    case .otherMember: "A node generates its own keys: send the request to that node"
     case .accessInvalid:
-      "The change is not possible: an API key needs a principal with rules, a removed one must"
-        + " exist, and there can be at most \(AccessTable.countMax) of each"
+      "The change is not possible: an API key needs a principal with rules, only an "
+        + "existing key can be revoked, and there can be at most \(AccessTable.countMax) keys "
+        + "and as many principals"
     }
   }
 

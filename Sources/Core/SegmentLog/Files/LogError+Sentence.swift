@@ -9,9 +9,9 @@ extension LogError {
       OtherVersion.newer(place: "segment \(segment)", reason: reason.sentence).sentence
     case .damaged(let segment, let offset, let index, let reason, _):
       """
-      segment \(segment) is damaged at byte \(offset), batch \(index.rawValue) \
-      (\(reason.sentence)); these bytes may have been acknowledged, so nothing was cut. When the \
-      node starts, it fetches them from the other nodes. Run syncpay-audit verify for details
+      segment \(segment) is corrupted at byte \(offset), batch \(index.rawValue) \
+      (\(reason.sentence)); these bytes may have been acknowledged, so nothing was truncated. When \
+      the node starts, it fetches them from the other nodes. Run syncpay-audit verify for details
       """
     case .wrongCluster(let segment):
       "segment \(segment) belongs to another cluster; check cluster.name and node.data_directory"

@@ -24,7 +24,7 @@ package enum OtherVersion: Error, Hashable, Sendable {
     switch self {
     case .older(let directory, _)
     where directory.split(separator: "/").last == Self.originalsName[...]:
-      "\(directory) holds the originals that `syncpay upgrade` has kept: give its parent"
+      "\(directory) holds the originals that `syncpay upgrade` has kept: specify its parent"
     case .older(let directory, let format):
       "\(directory) has format \(format), which an older version of syncpay wrote: stop all nodes,"
         + " and convert it with `syncpay upgrade \(Self.shellWord(directory))`. If it cannot be"
@@ -53,7 +53,7 @@ package enum OtherVersion: Error, Hashable, Sendable {
   /// and its first and last file headers. Returns nil if none that can be read is of another
   /// version.
   ///
-  /// `prefersSegments`: reads the hard state only if there is no segment.
+  /// With `prefersSegments`, it reads the hard state only if there is no segment.
   package init?(
     of directory: String, in files: some LogFileSystem, prefersSegments: Bool = false
   ) {

@@ -26,7 +26,7 @@ package func systemErrorText(_ number: Int32) -> String {
     case 36: ("ENAMETOOLONG", "file name too long")
     case 39: ("ENOTEMPTY", "directory not empty")
     case 40: ("ELOOP", "too many levels of symbolic links")
-    case 74: ("EBADMSG", "the file system is damaged")
+    case 74: ("EBADMSG", "the file system is corrupted")
     case 95: ("EOPNOTSUPP", "operation not supported")
     case 98: ("EADDRINUSE", "address already in use")
     case 99: ("EADDRNOTAVAIL", "no such address on this host")
@@ -34,7 +34,7 @@ package func systemErrorText(_ number: Int32) -> String {
     case 111: ("ECONNREFUSED", "connection refused")
     case 113: ("EHOSTUNREACH", "no route to host")
     case 116: ("ESTALE", "stale file handle")
-    case 117: ("EUCLEAN", "the file system is damaged")
+    case 117: ("EUCLEAN", "the file system is corrupted")
     case 122: ("EDQUOT", "disk quota exceeded")
     default: nil
     }

@@ -17,7 +17,7 @@ struct LiveHistory {
   var hasOldLeader: Bool = false
   /// The logs of the nodes that are stopped, by machine.
   var stoppedLogs: [Int: [Batch]] = [:]
-  /// The last batch that a node had applied when it confirmed something.
+  /// For each confirmation, the last batch that the confirming node had applied.
   private var confirmed: [(node: NodeID, index: LogIndex, hash: Digest256)] = []
 
   init(voters: [SimulatedHost], restored: [SimulatedHost]) {

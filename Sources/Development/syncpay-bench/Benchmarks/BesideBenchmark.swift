@@ -247,7 +247,7 @@ struct BesideBenchmark: Sendable {
       try await Task.sleep(until: start + .seconds(Double(number) / perSecond), clock: .continuous)
       let answer = try await connection.ask(request, within: .seconds(30))
       guard answer.status == 200 else {
-        throw CommandFailure(.refused, "\(work.path) was answered \(answer.status).")
+        throw CommandFailure(.refused, "\(work.path) got the response \(answer.status).")
       }
     }
     return Double(generator.ended) / seconds

@@ -76,10 +76,10 @@ struct BudgetBenchmark: Sendable {
     section.notes = [
       "Processor time for each payment, medians. 'times': how often a cluster of three nodes takes "
         + "the step. 'all' is the sum of each step's time × times.",
-      "request: the client's packed request. accept: check, stamp and encode. build: leaf hashes, "
-        + "batch hash, LZ4. open: the same on a follower. apply: the ledger, and keys for the "
-        + "segment's index. tree: the Merkle tree's nodes. append: write to the segment's file. "
-        + "seal: the segment's index and footer.",
+      "request: the client's packed request. accept: check, timestamp and encode. build: "
+        + "leaf hashes, batch hash, LZ4. open: the same on a follower. apply: the ledger, and "
+        + "keys for the segment's index. tree: the Merkle tree's nodes. append: write to the "
+        + "segment's file. seal: the segment's index and footer.",
     ]
     return section
   }

@@ -89,7 +89,7 @@ struct FeedBenchmark: Sendable {
       let tail = String(decoding: answer.body.suffix(200), as: UTF8.self)
       guard let next = tail.firstMatch(of: /"next":(\d+)/).flatMap({ Int($0.1) }), next > after
       else {
-        throw CommandFailure(.refused, "the feed does not go on (\(answer.status)).")
+        throw CommandFailure(.refused, "the feed does not continue (\(answer.status)).")
       }
       after = next
     }

@@ -61,7 +61,7 @@ struct OperationsBenchmark: Sendable {
         .real("ratio", $1 / medians[0], decimals: 2),
       ]
     }
-    section.notes.append("Medians over the lists. Only answers to operations have their entries.")
+    section.notes.append("Medians over the lists. Only responses to operations have their entries.")
     return section
   }
 

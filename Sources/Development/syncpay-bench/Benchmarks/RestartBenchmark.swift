@@ -158,10 +158,11 @@ struct RestartBenchmark: Sendable {
       row("the same, killed \(Self.killCount) times", replays.interrupted, nil),
     ]
     section.notes = [
-      "Time from the start of the process until GET /readyz answers 200, while the other nodes of "
-        + "the cluster run. The node reads its ledger, finds the leader and compares its clock. "
-        + "Memory is the peak resident size until then. After SIGTERM it is that of a node which "
-        + "replayed the whole log and wrote its first snapshot, from its start to its end."
+      "Time from the start of the process until GET /readyz returns 200, while the other "
+        + "nodes of the cluster run. The node reads its ledger, finds the leader and compares "
+        + "its clock. Memory is the peak resident size until then. After SIGTERM it is that of "
+        + "a node which replayed the whole log and wrote its first snapshot, from its start to "
+        + "its end."
     ]
     for (position, state) in states.enumerated()
     where state.transactionCount != UInt64(settings.log.events) {

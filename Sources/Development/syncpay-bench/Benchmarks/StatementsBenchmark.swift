@@ -60,7 +60,7 @@ struct StatementsBenchmark: Sendable {
           let answer = try await connection.send(line)
           times[kind].append((ContinuousClock.now - start).seconds * 1000)
           guard answer.split(separator: #""other_account""#).count == entryCount + 1 else {
-            throw CommandFailure(.refused, "\(line) did not give \(entryCount) entries.")
+            throw CommandFailure(.refused, "\(line) did not return \(entryCount) entries.")
           }
         }
       }

@@ -44,11 +44,11 @@ struct NodeState: Equatable, Sendable {
   static func ask(_ address: NodeAddress, on group: any EventLoopGroup) async throws -> NodeState {
     let (status, body): (Int, [UInt8])
     do { (status, body) = try await get("/status", from: address, on: group.next()) } catch {
-      throw CommandFailure(.refused, "\(address.url) does not answer GET /status: \(error)")
+      throw CommandFailure(.refused, "\(address.url) does not respond to GET /status: \(error)")
     }
     guard status == 200, let state = NodeState(json: body) else {
       throw CommandFailure(
-        .refused, "\(address.url) answers GET /status with \(status), which cannot be read.")
+        .refused, "\(address.url) responds to GET /status with \(status), which cannot be read.")
     }
     return state
   }

@@ -22,7 +22,7 @@ struct BackupCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...1_000_000_000).contains(events), url.hasPrefix("s3://") else {
-      throw ValidationError("Give s3://BUCKET/PREFIX, and 1 to 1,000,000,000 events.")
+      throw ValidationError("Specify s3://BUCKET/PREFIX, and 1 to 1,000,000,000 events.")
     }
   }
 

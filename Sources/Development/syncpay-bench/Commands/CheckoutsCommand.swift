@@ -4,11 +4,13 @@ import ArgumentParser
 struct CheckoutsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "checkouts",
-    abstract: "Measure checkouts in lists and singly, and pages of a customer's entries.",
+    abstract: "Measure checkouts in batch requests and single requests, and pages of a customer's "
+      + "entries.",
     discussion: """
-      A checkout is a hold, and then a group of its capture and a fee. One client sends lists of \
-      4,000 checkouts to the leader, and reads the newest entries of customers. Then 64 clients \
-      make single checkouts on all nodes. Accounts have floors; clients use TLS and an API key.
+      A checkout is a hold, and then a group of its capture and a fee. One client sends batch \
+      requests of 4,000 checkouts to the leader, and reads the newest entries of customers. Then \
+      64 clients make single checkouts on all nodes. Accounts have floors; clients use TLS and an \
+      API key.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -19,7 +21,8 @@ struct CheckoutsCommand: BenchCommand {
   @Option(help: "Number of lists.")
   var rounds: Int = 25
 
-  @Flag(inversion: .prefixedNo, help: "Whether the answers to lists have the entries.")
+  @Flag(
+    inversion: .prefixedNo, help: "Whether the responses to batch requests include the entries.")
   var entries: Bool = true
 
   @OptionGroup var node: NodeOptions

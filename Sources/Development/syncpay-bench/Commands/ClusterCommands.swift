@@ -83,7 +83,7 @@ struct RestartCommand: AsyncParsableCommand {
       Creates a log with this many payments, gives a copy to each node of a loopback cluster, and \
       lets the nodes replay it once; this is measured too. Then one node is stopped and restarted \
       repeatedly, gracefully and by SIGKILL. The result is the time from its start until 'GET \
-      /readyz' answers 200. Ten million payments take about two minutes, and three times the log's \
+      /readyz' returns 200. Ten million payments take about two minutes, and three times the log's \
       size on disk.
       """)
 
@@ -175,8 +175,8 @@ struct BatchesCommand: BenchCommand {
     abstract: "Measure payments per second if clients send thousands of them together.",
     discussion: """
       Starts its own loopback cluster. Each client sends its next batch when the last one is \
-      answered. Every payment is durable on a majority before its batch is answered. At the end \
-      all nodes must have exactly the acknowledged payments.
+      acknowledged. Every payment is durable on a majority before its batch is acknowledged. At \
+      the end all nodes must have exactly the acknowledged payments.
       """)
 
   @OptionGroup var shared: SharedOptions

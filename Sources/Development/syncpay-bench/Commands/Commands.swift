@@ -26,9 +26,9 @@ struct HTTPCommand: BenchCommand {
     abstract: "Measure payments per second and latency over HTTP.",
     discussion: """
       Uses the given nodes, or starts its own loopback cluster in a new directory. Each connection \
-      sends its next payment when the last one is answered (a closed loop), so a pause of the \
+      sends its next payment when the last one is acknowledged (a closed loop), so a pause of the \
       cluster counts once per connection. Every payment is durable on a majority before it is \
-      answered. At the end all nodes must have exactly the acknowledged payments.
+      acknowledged. At the end all nodes must have exactly the acknowledged payments.
       """)
 
   @OptionGroup var shared: SharedOptions

@@ -6,8 +6,8 @@ struct OperationsCommand: BenchCommand {
     commandName: "operations",
     abstract: "Measure holds with captures, and groups, beside payments.",
     discussion: """
-      One client sends lists as NDJSON: payments to POST /v1/payments, the others to \
-      POST /v1/operations. The kinds take turns. A hold, a capture and a member are one step each.
+      One client sends batch requests as NDJSON: payments to POST /v1/payments, the others to POST \
+      /v1/operations. The kinds take turns. A hold, a capture and a leg are one posting each.
       """)
 
   @OptionGroup var shared: SharedOptions
@@ -15,7 +15,7 @@ struct OperationsCommand: BenchCommand {
   @Option(help: "Number of nodes.")
   var replicas: Int = 3
 
-  @Option(help: "Lists of each kind.")
+  @Option(help: "Number of batch requests of each kind.")
   var rounds: Int = 30
 
   @OptionGroup var node: NodeOptions

@@ -4,7 +4,7 @@ import ArgumentParser
 struct StatementsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "statements",
-    abstract: "Measure pages of entries, balances in the past and old answers.",
+    abstract: "Measure pages of entries, balances in the past and old responses.",
     discussion: """
       Starts a node and fills its log. One account is in every payment, and one is in 200 that \
       are spread over the log. Run it with several sizes: the times should hardly grow.

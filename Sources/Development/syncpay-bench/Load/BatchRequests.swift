@@ -203,7 +203,7 @@ struct BatchRequests {
     guard answer.status == 200, appliedCount(answer.body) == expected else {
       throw CommandFailure(
         .refused,
-        "a batch was answered \(answer.status): "
+        "a batch request got the response \(answer.status): "
           + String(decoding: answer.body.prefix(300), as: UTF8.self).printable)
     }
   }

@@ -60,7 +60,7 @@ struct RequestConnection: Sendable {
       + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
     let answer = try await ask(ByteBuffer(string: request), within: .seconds(60))
     guard answer.status == 200 else {
-      throw CommandFailure(.refused, "\(line) was answered \(answer.status).")
+      throw CommandFailure(.refused, "\(line) got the response \(answer.status).")
     }
     return String(decoding: answer.body, as: UTF8.self)
   }
@@ -102,7 +102,7 @@ private final class RequestHandler: ChannelDuplexHandler {
     timer?.task.cancel()
     let task = loop.assumeIsolated().scheduleTask(deadline: deadline) {
       self.timer = nil
-      if self.deadline <= .now() { self.fail(CommandFailure(.refused, "a node does not answer.")) }
+      if self.deadline <= .now() { self.fail(CommandFailure(.refused, "a node does not respond.")) }
       self.watch(on: loop)
     }
     timer = (deadline, task)
@@ -130,7 +130,7 @@ private final class RequestHandler: ChannelDuplexHandler {
 
   func channelInactive(context: ChannelHandlerContext) {
     timer.take()?.task.cancel()
-    fail(CommandFailure(.refused, "a node closed the connection without an answer."))
+    fail(CommandFailure(.refused, "a node closed the connection without a response."))
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -18,7 +18,7 @@ struct Workload: Sendable {
   /// What the key may do with the accounts.
   var roles = ["pay", "read:balance"]
 
-  /// `accounts` is nil for the load's usual number.
+  /// Creates a workload. If `accounts` is nil, it uses the load's default number of accounts.
   init(_ load: PaymentLoad, accounts: Int?, seed: UInt64) {
     var random = SystemRandomNumberGenerator()
     (self.load, self.seed, hasFloors) = (load, seed, load == .real)

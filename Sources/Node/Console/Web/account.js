@@ -36,7 +36,7 @@ async function balanceAt({ account, currency }, at) {
     return facts([
       [`At ${moment(range.at)} UTC`, between(range.balance_least, range.balance_greatest)],
       ["Entries that may be before or after", range.astride_count > 0 && count(range.astride_count)],
-      [`With ${count(range.undatable_count)} entries of unproven time`, range.undatable_count > 0 &&
+      [`With ${count(range.undatable_count)} entries of unknown time`, range.undatable_count > 0 &&
         between(range.balance_least_with_undatable, range.balance_greatest_with_undatable)],
     ]);
   } catch (error) {
@@ -125,7 +125,7 @@ export async function account(query) {
     columns(
       page.entries.length > 0 && card("Balance", balanceChart(page.entries)), terms(found),
       card("Balance at a time", filters("account", query, "Show", field("Time", input("at", at, example))),
-        past ?? note("Clocks have error bounds, so the answer may be a range."))),
+        past ?? note("Clocks have error bounds, so the balance may be a range."))),
     (open.holds.length > 0 || query.has("holds")) && card("Open holds",
       table(["Hold", "From", "To", "Expires (UTC)", ">Remaining", ">Actions"], open.holds.map((hold) => [
         operationLink(hold.hold), accountLink(hold.sender, currency), accountLink(hold.receiver, currency),
@@ -141,7 +141,7 @@ export async function account(query) {
           change(entry, entry.held_amount), money(entry.available), money(entry.balance),
         ])),
       page.entries.some((entry) => entry.value_date)
-        && note("Some entries are backdated. This list goes by the time of logging; the statement below goes by date."),
+        && note("Some entries are backdated. This list uses the time at which they were recorded, and the statement below uses their dates."),
       pager("account", query, page.next_cursor),
       may("read:events", name) && h("p", { class: "pager" }, link("operations", { account: name }, "Its operations, also rejected ones →"))),
     statementCard(found),

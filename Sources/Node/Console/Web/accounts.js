@@ -29,7 +29,7 @@ async function matching(query, signal) {
     const rows = page.accounts.map((one) =>
       [accountLink(one.account, one.currency), words(one.state), money(one.available), money(one.balance, one.currency)]);
     return [rows.length ? table(["Name", "State", ">Available", ">Balance"], rows)
-      : note(page.next_cursor ? "Nothing so far. The next page searches further." : "No account matches."), pager("accounts", query, page.next_cursor)];
+      : note(page.next_cursor ? "No match so far. The next page continues the search." : "No account matches."), pager("accounts", query, page.next_cursor)];
   } catch (error) {
     if (error instanceof Problem && error.status === 400) return [banner("bad", given(error.message))];
     throw error;

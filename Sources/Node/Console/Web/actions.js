@@ -138,7 +138,7 @@ function ask(action) {
     }
     isOpen = isOpen || answer.body?.source !== "syncpay" || answer.status >= 500;
     result.firstChild?.replaceWith(banner(isOpen ? "warning" : "bad", given(`${answer.message}. `),
-      isOpen && `It may have been made. Send it again: with the id ${id} it takes effect once.`));
+      isOpen && `It may have been applied. Send it again: with the id ${id}, it is applied only once.`));
     [confirm.textContent, confirm.disabled] = ["Send again", !isOpen];
   }
 
@@ -183,7 +183,7 @@ export const open = async (prefix) => ask({
 export const closePeriod = (through, sequence) => ask({
   title: "Close a period", fixed: { unchanged_since: sequence }, path: "v1/periods/close", command: ["period", "close"],
   fields: [field("Last day", input("through", through, { type: "date", required: true })),
-    note("Nothing can be dated into this day or an earlier one afterwards. It cannot be undone.")],
+    note("Afterwards, no operation can be dated on this day or earlier. It cannot be undone.")],
 });
 
 /**

@@ -83,7 +83,7 @@ export async function request(path, query = {}, { method = "GET", body, signal }
     text = await answer.text();
     nodeTime = new Date(answer.headers.get("Date") ?? nodeTime);
   } catch (error) {
-    throw new Problem(0, { error: "The node does not answer" });
+    throw new Problem(0, { error: "The node does not respond" });
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", end);

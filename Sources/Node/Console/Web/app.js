@@ -97,7 +97,7 @@ async function watch() {
       const origin = /^https?:\/\//.test(client ?? "") ? client : `http://${client}`;
       return [" ", h("a", { href: `${origin}/console${location.hash}` }, `Try ${name}.`)];
     });
-    fill(part("#silence"), banner("bad", h("strong", {}, "This node does not answer."),
+    fill(part("#silence"), banner("bad", h("strong", {}, "This node does not respond."),
       ` What you see is stale, from ${heard.toISOString().slice(11, 19)} UTC. The page recovers by itself.`, ...links));
   }
 }

@@ -99,7 +99,7 @@ export async function books(query) {
       filters("books", query, "Show", field("First day", input("from", period.from, { type: "date" })),
         field("Last day", input("through", through, { type: "date" }))),
       ...page ? level(page, period, prefix, query) : await entries(period, account ?? "", query.get("currency") ?? undefined)),
-    card("Closings", note(`Days are those of the zone ${periods.zone}.`),
+    card("Closings", note(`Days are in the time zone ${periods.zone}.`),
       periods.closings.length === 0 ? note("No day is closed.")
         : table(["Through", "Closed at (UTC)", "Operation"], periods.closings.slice(-24).reverse().map((closing) =>
           [closing.through, moment(closing.time), operationLink(closing.transaction_id)]))),

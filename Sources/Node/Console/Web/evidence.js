@@ -122,11 +122,11 @@ function readCheckpoint(note) {
 async function hasSigned({ name, id, kind, key }, { text, signatures }) {
   const bytes = signatures.find((one) => one.name === name && hex(one.bytes.slice(0, 4)) === id)?.bytes.slice(4);
   if (!bytes || ![1, 4].includes(kind)) return false;
-  demand(bytes.length === (kind === 4 ? 72 : 64), `the signature of ${name} is false`);
+  demand(bytes.length === (kind === 4 ? 72 : 64), `the signature of ${name} is invalid`);
   const head = kind === 4 ? `cosignature/v1\ntime ${new DataView(bytes.buffer).getBigUint64(0)}\n` : "";
   const imported = await crypto.subtle.importKey("raw", key, "Ed25519", false, ["verify"]).catch(() => null);
   demand(imported, "this browser cannot use the key, or has no Ed25519");
-  demand(await crypto.subtle.verify("Ed25519", imported, bytes.slice(-64), utf8(head + text)), `the signature of ${name} is false`);
+  demand(await crypto.subtle.verify("Ed25519", imported, bytes.slice(-64), utf8(head + text)), `the signature of ${name} is invalid`);
   return true;
 }
 
@@ -151,7 +151,7 @@ async function signers(checkpoint, { logs, quorum }) {
     if (signed) names.add(member.name.replace(`${checkpoint.origin}/`, ""));
     return signed;
   }
-  demand(await holds(quorum), "fewer witnesses have signed than the policy demands");
+  demand(await holds(quorum), "fewer witnesses have signed than the policy requires");
   return [...names].sort();
 }
 
@@ -236,7 +236,7 @@ function readRecord(bytes) {
   const reader = new Reader(bytes);
   const kind = reader.kind();
   const type = types[kind];
-  demand(type, "the record is no operation that this verifier knows");
+  demand(type, "the record is not an operation that this verifier knows");
   const flags = reader.integer(1);
   reader.skipStamp();
   /** @type {[string, string][]} */
@@ -277,7 +277,7 @@ function readRecord(bytes) {
  */
 async function policyAfter(record, origin, first) {
   const reader = new Reader(record);
-  demand(reader.kind() === 5, "a step of the succession is no change of members");
+  demand(reader.kind() === 5, "a step of the succession is not a change of members");
   reader.skipStamp();
   const list = (/** @type {() => any} */ read) => Array.from({ length: reader.integer(1) }, read);
   const [voters] = [0, 1, 2].map(() => list(() => reader.integer(2)));

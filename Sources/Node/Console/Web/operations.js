@@ -96,7 +96,7 @@ export async function operations(query, signal) {
     while (list.children.length > operations.length) list.lastChild?.remove();
     if (newest === operations[0]?.event.sequence) return;
     newest = operations[0]?.event.sequence ?? 0;
-    fill(end, operations.length === 0 && note(next ? "Nothing so far. The next page searches further." : "There is no such operation."),
+    fill(end, operations.length === 0 && note(next ? "No match so far. The next page continues the search." : "There is no such operation."),
       pager("operations", query, next));
   }
 

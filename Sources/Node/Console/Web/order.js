@@ -46,7 +46,7 @@ export function timeline({ operations, parts, isWhole }, hasActions) {
       : own.length === 0 ? undefined : own.map((part) => stepLine(part, ...sequel(part, parts),
         hasActions && h("span", { class: "tools" }, ...part.now ? holdButtons(part.now) : [], refundButton(part))));
     const otherCount = own.length > 0 ? membersOf(operation).length - own.length : 0;
-    if (otherCount > 0) lines?.push(note(`This group has ${otherCount} more ${otherCount === 1 ? "step" : "steps"}, not counted here.`));
+    if (otherCount > 0) lines?.push(note(`This group has ${otherCount} more ${otherCount === 1 ? "posting" : "postings"}, not counted here.`));
     return { time: timeOf(operation), item: item(operation, lines) };
   });
   for (const { now } of parts) {
@@ -60,7 +60,7 @@ export function timeline({ operations, parts, isWhole }, hasActions) {
       stepLine({ ...now, type: "expiry", amount: released, reference: undefined })) });
   }
   return [h("ol", { class: "operations line-of-time" }, ...items.map((one) => one.item)),
-    !isWhole && note("More may belong to it: the order is very long, or this node's index is off or behind.")];
+    !isWhole && note("More operations may belong to this order: it is very long, or this node's index is off or behind.")];
 }
 
 /**

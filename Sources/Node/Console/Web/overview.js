@@ -29,11 +29,11 @@ function sentence(own, cluster, findings) {
   if (own.payments_refused) return banner("bad", `${own.node_id} takes no payments: ${own.payments_refused.reason}.`);
   const lost = cluster?.members.filter((member) => member.health !== "healthy").map((member) => member.name) ?? [];
   const leads = cluster?.leader ? `, and ${cluster.leader} leads` : "";
-  if (lost.length) return banner("warning", `Payments are taken${leads}, but there is no answer from ${lost.join(" and ")}.`);
+  if (lost.length) return banner("warning", `Payments are accepted${leads}, but there is no response from ${lost.join(" and ")}.`);
   const problem = findings.find((finding) => finding.level === "problem");
-  if (problem) return banner("warning", `Payments are taken, but there is a problem: ${problem.finding}.`);
+  if (problem) return banner("warning", `Payments are accepted, but there is a problem: ${problem.finding}.`);
   const nodes = cluster && cluster.members.length > 1 ? `All ${cluster.members.length} nodes are` : "The node is";
-  return banner("good", `${nodes} up${leads}. Payments are taken.`);
+  return banner("good", `${nodes} up${leads}. Payments are accepted.`);
 }
 
 /** @param {(now: Metrics, earlier: Metrics) => ?number} change */
@@ -97,7 +97,7 @@ function disk(metrics) {
 }
 
 /** @param {import("./types.js").Finding[]} findings */
-const advice = (findings) => findings.length === 0 ? note("Nothing, as far as this node sees.")
+const advice = (findings) => findings.length === 0 ? note("This node has found no problems.")
   : h("ul", { class: "findings" }, ...findings.map(({ level, node, finding, cure }) => h("li", {},
     badge(level === "problem" ? "bad" : "warning", level), ` ${node ? `${node}: ${finding}` : capital(finding)}.`,
     h("p", { class: "note" }, ...cure.split("`").map((part, place) => place % 2 ? h("code", {}, part) : part)))));
@@ -118,7 +118,7 @@ async function moneyTable(signal) {
   return totals.length === 0 ? [note("There is no account yet.")] : [table(["Currency", ...titles], totals.map(({ currency, held_out: held }) => {
     const { received = "0", sent = "0" } = dated.totals.find((total) => total.currency === currency) ?? {};
     return [currency, ...[received, ...isWhole ? [] : [sent], held].map((amount) => money(amount))];
-  })), note(`What is dated ${today} in the books, whose zone is ${zone}.`)];
+  })), note(`Operations dated ${today} in the books, whose time zone is ${zone}.`)];
 }
 
 /** @param {AbortSignal} signal */
@@ -143,7 +143,7 @@ function moneyCard(signal) {
 export async function overview(_, signal) {
   const [state, rest] = [h("div", { role: "status" }), h("div", { class: "stack" })];
   const absent = (/** @type {boolean} */ isAllowed, /** @type {string} */ role) =>
-    note(isAllowed ? "The node cannot say now." : `This needs the role ${role}.`);
+    note(isAllowed ? "This is not available right now." : `This needs the role ${role}.`);
   const isOperator = may("operate");
   const isAuditor = may("audit") || may("backup");
   async function update() {
@@ -163,7 +163,7 @@ export async function overview(_, signal) {
         card("Operations a second", liveChart("Applied and rejected operations a second",
           { applied: operations(/outcome="applied"/), rejected: operations(/outcome="(?!applied|duplicate)/) },
           (rate) => count(Number(rate.toPrecision(3))))),
-        card(`Time to the answer at ${own.node_id}`, liveChart("Median and 99th percentile of the time to the answer",
+        card(`Response time at ${own.node_id}`, liveChart("Median and 99th percentile of the response time",
           { median: latency(0.5), "99 %": latency(0.99) }, duration))),
       columns(
         card("Nodes", ...cluster ? members(cluster) : [absent(true, "")]),

@@ -55,7 +55,7 @@ export async function receipt() {
   return [heading("", "Receipts"), columns(
     card("Trust policy",
       pinned ? banner("good", "Pinned in this browser: ", h("code", {}, await fingerprint(pinned)))
-        : banner("warning", "None is pinned. It says whose signatures count."),
+        : banner("warning", "None is pinned. A trust policy lists the keys whose signatures you accept."),
       form((typed) => fingerprint(typed.policy).then(() => {
         localStorage.setItem(policyName, typed.policy);
         refresh();

@@ -127,7 +127,7 @@ export async function search(query, signal) {
     accounts.length > 0 && card("Accounts", table(["Name", ">Available", ">Balance"], accounts.map((one) =>
       [accountLink(one.account, one.currency), money(one.available), money(one.balance, one.currency)])),
     (byName.length === shownCount || labelled?.next_cursor) && note("There may be more."),
-    byName[0]?.account.startsWith(text) && h("p", { class: "pager" }, link("accounts", { prefix: text }, "All that begin so →"))),
+    byName[0]?.account.startsWith(text) && h("p", { class: "pager" }, link("accounts", { prefix: text }, "All with this prefix →"))),
     (operations.length > 0 || more) && card("Operations", h("ol", { class: "operations" }, ...operations.map((one) => item(one))),
       more && h("p", { class: "pager" }, link("operations", more, "All that match →"))),
   ];

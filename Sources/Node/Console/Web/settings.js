@@ -24,7 +24,7 @@ export async function settings() {
   return [heading("", "Settings"), columns(
     h("div", { class: "stack" },
       card("Your rights", identity.rules ? h("p", {}, code(identity.rules.join("  ")))
-        : note("This node asks for no credentials: whoever reaches it may pay and read.")),
+        : note("This node requires no credentials: anyone who reaches it may pay and read.")),
       card("Rules of the cluster", !rules ? note("This needs the role operate.")
         : table(["Rule", "Value"], rules.policy.map((/** @type {{key: string, value: ?string, set: boolean}} */ rule) =>
           [code(rule.key), rule.set ? h("strong", {}, `${rule.value} (set)`) : rule.value ?? "as the leader's settings say"]))),

@@ -244,8 +244,8 @@ extension HTTPProblem {
 
   static let accessUnknown = HTTPProblem(
     503, "access_unknown",
-    "This node may have missed changes of clients' rights, because it knows no leader; "
-      + "send the request to another node", retryAfterSeconds: 1)
+    "This node may have missed changes of clients' permissions, because it knows no "
+      + "leader; send the request to another node", retryAfterSeconds: 1)
 
   fileprivate static let tooManyFailures = HTTPProblem(
     429, "too_many_failures", "Too many invalid credentials were sent from this address",

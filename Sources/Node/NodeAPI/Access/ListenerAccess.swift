@@ -44,8 +44,8 @@ package struct ListenerAccess: Sendable {
     else { return nil }
     return HTTPProblem(
       403, "origin_unknown",
-      "A page of \(page.host.prefix(100)) needs a key; or use the node's address, or add this "
-        + "name to http.host_names")
+      "A web page from \(page.host.prefix(100)) needs an API key. Alternatively use the "
+        + "node's address, or add this name to http.host_names")
   }
 
   /// Why a request is refused; nil if it is served. `client`: whom the client's certificate

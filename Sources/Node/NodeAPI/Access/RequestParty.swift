@@ -36,8 +36,8 @@ package struct RequestParty: Equatable, Sendable {
     guard isLocal || principal != nil else {
       throw HTTPProblem(
         403, "administration_elsewhere",
-        "Clients' rights are set through a node's administration socket (admin.socket), or by a "
-          + "principal with the role access")
+        "Clients' permissions are set through a node's administration socket "
+          + "(admin.socket), or by a principal with the role access")
     }
   }
 

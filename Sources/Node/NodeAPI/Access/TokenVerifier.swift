@@ -59,7 +59,7 @@ enum TokenRefusal: Error, CustomStringConvertible {
     case .otherAlgorithm: "its alg is not that of the key"
     case .wrongSignature: "its signature is wrong"
     case .claimsMissing: "it lacks iss, sub, aud or exp, or one of them is malformed"
-    case .otherIssuer: "it is of another issuer"
+    case .otherIssuer: "it comes from another issuer"
     case .otherAudience: "it is for another audience"
     case .expired: "it has expired"
     case .notYetValid: "it is not valid yet"
@@ -140,7 +140,10 @@ package final class TokenVerifier: Sendable {
           guard error.description != problem else { continue }
           problem = error.description
           logger.error(
-            "the file with the keys for clients' tokens cannot be used; the last ones stay in use",
+            """
+            the file with the keys for clients' tokens cannot be used; the previous keys stay in \
+            use
+            """,
             metadata: ["reason": "\(error)"])
         }
       }
@@ -150,7 +153,8 @@ package final class TokenVerifier: Sendable {
   private func logKeys(_ logger: Logger) {
     let ids = state.withLock { $0.keys.keys.sorted() }
     guard !ids.isEmpty else {
-      return logger.warning("the file with the keys for clients' tokens has none: all are refused")
+      return logger.warning(
+        "the file with the keys for clients' tokens contains no key, so all tokens are refused")
     }
     logger.notice("clients' tokens are checked with these keys", metadata: ["kid": "\(ids)"])
   }

@@ -13,7 +13,7 @@ extension Endpoint {
       making: ClosePeriod.self),
     Endpoint(
       "GET", "/v1/periods", for: AccessRole.allCases,
-      "reports the zone of the books and the closings",
+      "reports the time zone of the books and the closings",
       parameters: [ReadConsistency.parameter], periods),
     Endpoint(
       "GET", "/v1/trial-balance", for: [.readBalances],

@@ -25,8 +25,8 @@ extension NodeResources {
       if try await logged(among: ids).isSuperset(of: ids) { return operations }
       throw HTTPProblem(
         503, "zone_unknown",
-        "This request recorded nothing: this host has no table of the zone \(name)."
-          + " Install tzdata, or send it to another node"
+        "This request recorded nothing: this host has no data for the time zone \(name). "
+          + "Install tzdata, or send it to another node"
       )
     }
     return operations.map { given in

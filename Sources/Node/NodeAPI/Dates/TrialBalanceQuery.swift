@@ -30,7 +30,7 @@ struct TrialBalanceQuery: Sendable {
   /// The event of the first page, and the last row so far.
   private var cursor: (sequence: EventSequence, last: AccountKey)?
 
-  /// `today`: the end of the period if the query has none.
+  /// Parses the query. If it specifies no end, the period ends on `today`.
   init(_ request: EndpointRequest, currency: Currency?, today: Day) throws(HTTPProblem) {
     let query = request.query
     let (from, through) = (try query.day("from") ?? .first, try query.day("through"))
@@ -150,6 +150,7 @@ struct TrialBalanceQuery: Sendable {
 
 extension HTTPProblem {
   static let cursorExpired: HTTPProblem = HTTPProblem(
-    409, "cursor_expired", "Too much has changed since the first page; begin again without cursor",
+    409, "cursor_expired",
+    "Too much has changed since the first page; start again without a cursor",
     field: "cursor")
 }

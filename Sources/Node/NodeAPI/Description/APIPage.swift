@@ -56,7 +56,7 @@ enum APIPage {
     }
     let answers = description.answers.map { "\(type($0.schema)) (\($0.type))" }
     let failures = endpoint.failures.map { "<tr><td>\($0.status)<td>\(Escaping.markup($0.text))" }
-    return parts.joined(separator: "\n") + "<p>Answer: \(answers.joined(separator: "; "))"
+    return parts.joined(separator: "\n") + "<p>Response: \(answers.joined(separator: "; "))"
       + "<details><summary>Errors</summary><table>\(failures.joined())</table>"
       + "Their body is a \(type(.named("Problem"))).</details>"
   }

@@ -9,7 +9,7 @@ package struct APISchema: Sendable {
     case named(String)
     case scalar([String])
     case array(APISchema)
-    /// `isClosed`: other members are refused.
+    /// An object. If `isClosed` is true, additional members are refused.
     case object([Field], isClosed: Bool)
     /// An object with any names.
     case map(APISchema)

@@ -4,7 +4,7 @@ import Ledger
 
 /// The bodies of responses. Later versions may add members.
 extension APISchema {
-  package static let money = string("With the currency's decimals")
+  package static let money = string("An amount with the currency's number of decimals")
     .with("pattern", #"^-?[0-9]+(\.[0-9]+)?$"#).example("40.00").meaning(.amount)
   private static let nanoseconds = string("Nanoseconds").with("pattern", "^-?[0-9]+$")
   private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z").meaning(
@@ -15,7 +15,7 @@ extension APISchema {
   private static let pairs = map(string())
   private static let stepType = word("The type of the posting", StepType.allCases.map(\.name))
   private static let outcome = word(
-    "applied, or the first rule that the operation breaks",
+    "Either 'applied', or the code of the first rule that the operation breaks",
     OutcomeCode.allCases.filter { $0 == .applied || $0.isRejection }.map(\.name))
 
   private static let sums = object(
@@ -55,8 +55,10 @@ extension APISchema {
       "amount?": money, "currency?": string(), "reference?": string(), "metadata?": pairs,
       "balancing?": string(), "timeout_seconds?": integer(), "hold?": string(),
       "payment?": string(), "final?": boolean(),
-      "account?": string("In a rejection, the one at fault"),
-      "member?": integer("The referenced leg; in a rejected group, the leg at fault"),
+      "account?": string("In a rejection, the account that caused it"),
+      "member?": integer(
+        "The position of the referenced leg, or in a rejected group of the leg that caused "
+          + "the rejection"),
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
       "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
@@ -71,12 +73,13 @@ extension APISchema {
     "An operation in a batch request with entries=false",
     [
       "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": string(),
-      "duplicate": boolean(), "sequence?": integer("Its event; absent in a dry run"),
+      "duplicate": boolean(),
+      "sequence?": integer("The sequence of the operation's event; absent in a dry run"),
       "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
     ])
 
   private static let spendingLimit: APISchema = object(
-    "A spending limit. Only an account has spent and resets",
+    "A spending limit. The fields 'spent' and 'resets' appear only when an account is read",
     [
       "amount": money, "per": word("", SpendingPeriod.allCases.map(\.name)),
       "spent?": money.described("What counts against the limit in the current period"),
@@ -87,23 +90,26 @@ extension APISchema {
     let refunded = object("", ["member": integer(), "refunded": money])
     let member = anyOf([named("Member"), named("Hidden")])
     let hidden = object(
-      "A leg or posting of accounts that the client may neither read nor pay from",
+      "A hidden leg or posting, whose accounts the client may neither read nor pay from",
       ["hidden": boolean()])
     let operation = asked.adding(
       "An operation with its outcome, or an expiry",
       [
         "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": outcome,
         "duplicate": boolean("Whether the request was a retry"),
-        "error?": string("Why it was rejected"),
-        "field?": string("The field at fault"), "principal?": string("Who sent it"),
+        "error?": string("Why the operation was rejected"),
+        "field?": string("The field that caused the rejection"),
+        "principal?": string("The principal that sent the operation"),
         "operations?": array(member, "The legs of a group"),
         "event?": named("Event"),
-        "entries": array(named("Entry"), "As far as the client may read them"),
-        "steps?": array(member, "In the feed with entries=false"),
+        "entries": array(named("Entry"), "Only entries that your API key may read are included"),
+        "steps?": array(
+          member,
+          "The operation's postings, which the feed lists instead of entries with entries=false"),
         "unchecked?": array(string(), "In a dry run: the accounts whose limits were not checked"),
         "refunded?": money, "refunded_members?": array(refunded),
         "annotations?": pairs.described(
-          "In a look-up or a search, the pairs that were added later"),
+          "The metadata pairs that were added later; only in a look-up or a search"),
         "annotations_truncated?": boolean("Whether only the newest annotations are included"),
         "annotations_unavailable?": boolean("Whether the index could not supply the annotations"),
       ])
@@ -119,19 +125,22 @@ extension APISchema {
         "sequence": integer(),
       ])
     let watermark = object(
-      "A hybrid time", ["era": integer(), "wall": nanoseconds, "logical": integer()])
+      "A hybrid logical timestamp", ["era": integer(), "wall": nanoseconds, "logical": integer()])
     let events = object(
       "A page of the feed",
       [
         "events": array(named("Operation")),
-        "next": integer("The value of after for the next page"),
+        "next": integer("The value to pass as 'after' for the next page"),
         "watermark": watermark.orNull,
-        "position?": string("The same as next, with the mark of the history; use it as after"),
+        "position?": string(
+          "Like 'next', but with a hash that detects a restored log; pass it as 'after'"),
         "positions?": array(string("The position after each of the events")),
         "rights?": object(
-          "Prefixes of the accounts whose events and whose entries this page would have",
+          "The prefixes of the accounts whose events and entries the client may read",
           ["events": array(string()), "entries": array(string())]),
-        "position_ids_after?": integer("The webhook-id of later events has their position").orNull,
+        "position_ids_after?": integer(
+          "The sequence after which an event's webhook-id contains its position"
+        ).orNull,
       ])
     return [
       ("BriefOperation", brief), ("Operation", operation),
@@ -171,7 +180,8 @@ extension APISchema {
       ["currency": string(), "decimals": integer(), "iso_4217": boolean(), "in_ledger": boolean()])
     let totals = array(sums.adding("", ["accounts": integer()]))
     let branch = object(
-      "The accounts whose names begin with one that ends in /, or those with exactly this name",
+      "A branch of the account tree: the accounts under a prefix that ends in /, or those "
+        + "with exactly this name",
       ["name": string(), "is_account": boolean(), "totals": totals])
     let finding = object(
       "",
@@ -196,7 +206,7 @@ extension APISchema {
   private static var dates: [(String, APISchema)] {
     let isFinal = boolean("Whether the day is closed, so that the figures never change")
     let onDay = object(
-      "The operations of an account that are dated up to a day",
+      "An account's sums over the operations that are dated up to a day",
       [
         "account": string(), "currency": string(), "on": day, "received": money, "sent": money,
         "balance": money, "final": isFinal,
@@ -213,15 +223,19 @@ extension APISchema {
         "closing_debit?": money, "closing_credit?": money,
       ])
     let filter: APISchema = object(
-      "Which accounts it has. The prefixes follow from the request and the client's permissions",
+      "The accounts that the trial balance covers. The prefixes follow from the request "
+        + "and the client's permissions",
       ["prefixes": array(string()), "depth": integer().orNull, "currency": string().orNull])
     let balance = object(
       "A page of the trial balance",
       [
         "from": day, "through": day, "rows": array(total.adding("", ["name": string()])),
-        "totals": array(total, "Of all pages"), "final": isFinal, "closed_by": event.orNull,
+        "totals": array(total, "The totals of all pages"), "final": isFinal,
+        "closed_by": event.orNull,
         "sequence": integer("The last event that all pages include"), "next_cursor": cursor,
-        "ledger?": string().orNull, "zone?": string("The zone of its last day"), "filter?": filter,
+        "ledger?": string().orNull,
+        "zone?": string("The time zone of the books on the last day of the period"),
+        "filter?": filter,
       ])
     let movement = entry(
       "An entry that moved money. Without a reference, it has that of the referenced operation",
@@ -246,22 +260,27 @@ extension APISchema {
       [
         "account": string(), "currency": string(), "decimals": integer(), "from": moment,
         "to": moment, "opening": sums, "entries": array(entry), "closing": sums,
-        "uncertain": array(entry, "They may truly lie on the other side of from or to"),
-        "undatable_count": integer("Entries that moved money, and whose time no timestamp proves"),
+        "uncertain": array(
+          entry,
+          "Entries whose error bound overlaps 'from' or 'to', so that they may belong to "
+            + "the adjacent period"),
+        "undatable_count": integer(
+          "The number of entries that moved money and have no synchronized timestamp"),
         "open_holds": array(
           object("", ["entry": entry, "remaining": money]),
-          "The holds that reserve money at the end; negative if it is the account's"),
+          "The holds that are open at the end of the period; an amount is negative if this "
+            + "account is the sender"),
         "sandbox_time?": string("Present only in a sandbox, with its current time"),
         "backdated?": boolean("Present if value dates make the statement by date differ"),
         "held_unlisted": money, "dates?": word("", ["value"]),
-        "final?": boolean("With dates=value: whether its days are closed"),
-        "complete?": boolean("Whether its entries and balances can no longer change"),
+        "final?": boolean("With dates=value: whether all days of the statement are closed"),
+        "complete?": boolean("Whether the statement's entries and balances can no longer change"),
       ])
   }
 
   private static var payments: [(String, APISchema)] {
     let stamp = object(
-      "When a node received it: true time is within corrected ± bound",
+      "When a node received the operation: true time is within corrected ± bound",
       [
         "raw": nanoseconds, "correction": nanoseconds, "bound": nanoseconds,
         "corrected": nanoseconds,
@@ -269,10 +288,11 @@ extension APISchema {
           "Hybrid time", ["wall": nanoseconds, "logical": integer(), "era?": integer()]),
         "node": string(), "epoch": integer(),
         "status": word("", ["synchronized", "unsynchronized"]),
-        "reference": word("What the bound is measured against", ["external", "cluster", "local"]),
+        "reference": word(
+          "The time reference that the error bound refers to", ["external", "cluster", "local"]),
       ])
     let event = object(
-      "A place in the log",
+      "A position in the log",
       [
         "sequence": integer(), "index?": integer("Its batch"), "term?": integer(),
         "duplicate?": boolean(), "stamp?": named("Stamp"),
@@ -286,12 +306,14 @@ extension APISchema {
     let payment = state.adding(
       "A payment. Its amount is a JSON number: read it as a decimal",
       [
-        "timestamp": number("Corrected time, seconds"), "amount": number(), "sender": string(),
+        "timestamp": number("Corrected time, in seconds since 1970"), "amount": number(),
+        "sender": string(),
         "receiver": string(), "currency": string(), "processed_by": string(), "value_date?": day,
         "force?": boolean(),
         "event": named("Event"),
         "reference?": string(), "principal?": string(), "time_certain?": boolean(),
-        "duplicate?": boolean("Under payment.duplicate_window_seconds: whether it was a retry"),
+        "duplicate?": boolean(
+          "Whether the request was treated as a retry under payment.duplicate_window_seconds"),
         "ignored_fields?": array(string()), "id?": string(), "node_id?": string(),
         "operation_type?": stepType, "member?": integer(), "step?": integer(),
         "consistency?": consistency,
@@ -309,7 +331,8 @@ extension APISchema {
         "balances_by_currency": map(map(number())), "next_cursor": cursor,
         "total_accounts?": integer(), "consistency": consistency,
       ])
-    let short = state.adding("An outcome in short", ["code?": outcome, "event?": named("Event")])
+    let short = state.adding(
+      "The short form of an outcome", ["code?": outcome, "event?": named("Event")])
     return [
       ("Stamp", stamp), ("Event", event), ("Payment", payment), ("PaymentPage", page),
       ("Outcome", short), ("Balances", balances),
@@ -323,7 +346,7 @@ extension APISchema {
     let paymentCount = integer("Applied payments outside groups")
     let movementCount = integer("Applied payments, captures and refunds, also in groups")
     let health = alive.adding(
-      "The node in short",
+      "A summary of the node's health",
       [
         "is_leader": boolean(), "timestamp": number(), "transaction_count": paymentCount,
         "movement_count": movementCount,
@@ -338,15 +361,17 @@ extension APISchema {
         "leader": string().orNull, "term": integer(), "commit_index": integer(),
         "applied_index": integer(), "last_sequence": integer(), "transaction_count": paymentCount,
         "movement_count": movementCount,
-        "ledger_digest": string(), "ledger_time": object("era and wall"),
+        "ledger_digest": string(),
+        "ledger_time": object("The log's hybrid time, as its era and its wall time"),
         "uptime": number("Seconds"),
         "time_offset": number("Seconds"), "clock": object("The clock and its sources"),
         "peer_health": object("By peer"), "replication_status": object("By peer"),
         "pending_payments": integer(), "peer_tls": string(), "members_index": integer(),
         "feature_level": integer(), "members": array(named("Node")), "policy": pairs,
         "raft_faults": map(integer()), "stamps_refused": array(object("By node")),
-        "scrub": object("The check of sealed segments"), "disk": object("Free space"),
-        "checkpoint": object("The newest signed one").orNull, "keys": map(pairs, "By node"),
+        "scrub": object("The progress of the background check of sealed segments"),
+        "disk": object("Free space"),
+        "checkpoint": object("The newest signed checkpoint").orNull, "keys": map(pairs, "By node"),
         "consistency": consistency,
       ])
     let metrics = object(
@@ -374,7 +399,8 @@ extension APISchema {
       "A member of the cluster",
       [
         "id": integer(), "name": string(), "role": word("", ["voter", "learner", "outgoing"]),
-        "peer": text, "client": text.described("Where clients reach it"), "public_key": text,
+        "peer": text, "client": text.described("The address at which clients reach the member"),
+        "public_key": text,
         "evidence_key": text, "health": string(), "match_index": count, "lag_batches": count,
         "feature_level": count,
       ])
@@ -419,16 +445,21 @@ extension APISchema {
       [
         "error": string("What is wrong, and how to correct it"),
         "code": word(
-          "Later releases can add values", ["sender_missing", "role_missing", "outcome_unknown"]),
+          "The error code. Later releases can add values",
+          ["sender_missing", "role_missing", "outcome_unknown"]),
         "field?": string("The field, parameter or header at fault"), "member?": integer(),
         "account?": string("The account at fault in a rejection"),
         "ignored_fields?": array(string()),
         "duplicate?": boolean("True if an earlier request with this id was rejected"),
-        "source?": word("A node has written this error, and not a gateway", [HTTPProblem.source]),
-        "nearest?": string("With nearest=true: a name like that of an unknown account"),
-        "indexed_sequence?": integer("With index_building: the events that the index has"),
-        "last_sequence?": integer("And those that the response needs"),
-        "currencies?": array(string(), "Those that an unknown account's name has"),
+        "source?": word(
+          "Shows that a syncpay node wrote this error, and not a gateway", [HTTPProblem.source]),
+        "nearest?": string(
+          "With nearest=true: the existing account name that is most similar to the unknown one"),
+        "indexed_sequence?": integer("With index_building: the number of events that are indexed"),
+        "last_sequence?": integer(
+          "With index_building: the number of events that must be indexed for this request"),
+        "currencies?": array(
+          string(), "For an unknown account, the currencies in which its name does exist"),
         "consistency?": consistency,
       ])
     let item = problem.adding(

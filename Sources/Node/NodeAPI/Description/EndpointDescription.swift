@@ -42,7 +42,7 @@ struct EndpointDescription {
     let line = "\(endpoint.method) \(endpoint.path)"
     guard var found = Self.operation(line) ?? Self.read(line) ?? Self.node(line) else { return nil }
     for content in endpoint.contents where content != .json {
-      found = found.also(content.mediaType, "In the form of the request")
+      found = found.also(content.mediaType, "The results, in the same format as the request")
     }
     self = found
   }
@@ -107,7 +107,10 @@ struct EndpointDescription {
     case "GET /v1/holds": Self("list_holds", "HoldPage")
     case "GET /v1/events":
       Self("list_events", "EventPage")
-        .also(RequestHeaders.eventsType, "With this type in Accept: operations, progress and error")
+        .also(
+          RequestHeaders.eventsType,
+          "With this type in Accept, a stream of server-sent events: operations, progress "
+            + "and error")
     case "GET /transactions": Self("list_transactions", "PaymentPage")
     case "GET /transactions/{id}":
       Self("get_transaction", .anyOf(["Operation", "Payment", "Outcome"].map(APISchema.named)))
@@ -116,13 +119,18 @@ struct EndpointDescription {
     case "GET /v1/receipts/{id}":
       Self("get_operation_receipt", "text/plain", "C2SP tlog-proof")
     case "GET /v1/checkpoint": Self("get_checkpoint", "text/plain", "C2SP tlog-checkpoint")
-    case "GET /v1/consistency": Self("get_consistency", "text/plain", "As in C2SP tlog-witness")
+    case "GET /v1/consistency":
+      Self(
+        "get_consistency", "text/plain",
+        "A consistency proof, as an add-checkpoint request of C2SP tlog-witness")
     case "GET /v1/trust-policy": Self("get_trust_policy", "text/plain", "C2SP tlog-policy")
     case "GET /v1/succession": Self("get_succession", "text/plain", "Signed changes of members")
-    case "GET /v1/state": Self("list_state", "text/plain", "Signed hashes of files")
-    case "GET /v1/state/{name}": Self("read_state", "application/octet-stream", "At most 4 MiB")
+    case "GET /v1/state": Self("list_state", "text/plain", "The signed list of the files' hashes")
+    case "GET /v1/state/{name}":
+      Self("read_state", "application/octet-stream", "Up to 4 MiB of the file")
     case "GET /v1/log": Self("list_segments", "Segments")
-    case "GET /v1/log/{name}": Self("read_segment", "application/octet-stream", "At most 4 MiB")
+    case "GET /v1/log/{name}":
+      Self("read_segment", "application/octet-stream", "Up to 4 MiB of the file")
     case "POST /v1/log/{name}/check":
       Self("check_segment", body: .object("Empty").closed, .named("Alive"))
     default: nil
@@ -136,7 +144,8 @@ struct EndpointDescription {
     case "GET /ping": Self("ping", "Alive")
     case "GET /livez": Self("is_alive", "Alive")
     case "GET /readyz": Self("is_ready", "Alive")
-    case "GET /config": Self("get_config", .object("In the form of the settings file"))
+    case "GET /config":
+      Self("get_config", .object("The settings, in the format of the settings file"))
     case "GET /metrics": Self("get_metrics", "Metrics").also("text/plain", "For Prometheus")
     case "GET /v1/members": Self("list_members", "Members")
     case "POST /v1/members": Self("change_members", change: "MemberChange")
@@ -174,7 +183,7 @@ extension Endpoint {
         switch name {
         case "account": .name
         case "name": .string("A name from GET \(path.prefix { $0 != "{" }.dropLast())")
-        case "file": .string("A file that the console names").example("app.js")
+        case "file": .string("The name of one of the console's files").example("app.js")
         default: .id.example("order-17")
         }
       inputs.append(("path", .init(name, schema)))
@@ -188,7 +197,7 @@ extension Endpoint {
     if self === Self.feed[0] {
       let id = APISchema.anyOf(
         [.string().with("pattern", "^[0-9]{0,19}$"), .position],
-        "Resumes a stream; it wins over after")
+        "The id after which a stream resumes; it overrides the parameter 'after'")
       inputs.append(
         (
           "header",
@@ -203,32 +212,37 @@ extension Endpoint {
   var failures: [(status: Int, text: String)] {
     let isOperation = EndpointDescription(self)?.isOperation == true
     let all: [(Int, Bool, String)] = [
-      (400, true, "The request is wrong: parameter_invalid, FIELD_missing, FIELD_invalid, …"),
+      (400, true, "The request is invalid: parameter_invalid, FIELD_missing, FIELD_invalid, …"),
       (401, !roles.isEmpty, "credentials_missing, api_key_invalid, token_refused"),
       (403, true, "Not allowed: role_missing, account_not_allowed, certificate_required, …"),
       (404, true, "Unknown: unknown_account, hold_unknown, transaction_unknown, path_unknown, …"),
       (
         409, !roles.isEmpty,
         isOperation
-          ? "Logged and rejected; code is the outcome, and the id stays rejected"
-          : "The state does not allow it: not_applied, after_beyond_log, unchanged, …"
+          ? "The operation was recorded and rejected; code is the outcome, and a retry "
+            + "with this id is rejected too"
+          : "The request conflicts with the current state: not_applied, after_beyond_log, "
+            + "unchanged, …"
       ),
       (413, hasBody, "The body or the batch is too long"),
       (
         414, true, "The path with its query has more than \(EndpointTable.targetByteCountMax) bytes"
       ),
       (415, hasBody, "The body has another Content-Type, or a Content-Encoding"),
-      (421, path == "/v1/members" && hasBody, "other_member: send it to that node"),
+      (
+        421, path == "/v1/members" && hasBody,
+        "other_member: send the request to the member that it concerns"
+      ),
       (
         422, isOperation || parameters.contains("at") || path.hasSuffix("/statement"),
         isOperation
-          ? "transaction_id_reused: the id has other contents"
+          ? "transaction_id_reused: the id was already used for a different operation"
           : "time_too_uncertain, statement_too_long, statement_unfit"
       ),
       (429, !roles.isEmpty, "too_many_failures: wait Retry-After seconds"),
       (500, !roles.isEmpty, "log_unreadable, results_unreadable: try another node"),
       (503, true, "Retry at any node: no_majority, overloaded, outcome_unknown, …"),
-      (507, isOperation || path == "/readyz", "disk_full: nothing was logged"),
+      (507, isOperation || path == "/readyz", "disk_full: nothing was recorded"),
     ]
     return all.filter(\.1).map { ($0.0, $0.2) }
   }

@@ -8,7 +8,7 @@ extension Endpoint {
     Endpoint("GET", "/openapi.json", for: [], "describes this API in OpenAPI 3.1") {
       _, _ async throws(HTTPProblem) in HTTPAnswer(200, OpenAPI.document)
     },
-    Endpoint("GET", "/docs", for: [], "shows that description as a page") {
+    Endpoint("GET", "/docs", for: [], "shows the API's description as a web page") {
       _, _ async throws(HTTPProblem) in
       var answer = HTTPAnswer(text: APIPage.html)
       answer.contentType = "text/html; charset=utf-8"
@@ -20,9 +20,9 @@ extension Endpoint {
 /// The description of the API in OpenAPI 3.1, made from ``EndpointTable``.
 enum OpenAPI {
   static let introduction =
-    "A payment ledger. Any node takes any request. Choose a transaction_id for each operation, and "
-    + "after a 503 or a lost response retry at the next node: requests are idempotent. "
-    + "Roles count if http.authentication is set; one of those listed is enough."
+    "A payment ledger. Any node accepts any request. Choose a transaction_id for each "
+    + "operation, and after a 503 or a lost response retry at the next node: requests are "
+    + "idempotent. Roles apply if http.authentication is set; one of those listed is enough."
 
   static let schemas = (APISchema.requests + APISchema.answers).sorted { $0.0 < $1.0 }
 
@@ -33,7 +33,7 @@ enum OpenAPI {
     }
     let bearer: JSONMembers = [
       "type": "http", "scheme": "bearer",
-      "description": "An API key or a JSON Web Token. A client certificate serves as well",
+      "description": "An API key or a JSON Web Token. A client certificate can be used instead",
     ]
     let members: JSONMembers = [
       "openapi": "3.1.0",
@@ -86,7 +86,7 @@ enum OpenAPI {
     }
     guard let body = description.body else { return members }
     let forms = endpoint.contents.map { form in
-      (form.mediaType, form == .json ? body : .string("The manual describes this form"))
+      (form.mediaType, form == .json ? body : .string("The manual describes this format"))
     }
     return members + ["requestBody": ["required": true, "content": content(forms)] as JSONMembers]
   }

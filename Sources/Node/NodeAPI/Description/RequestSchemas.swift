@@ -7,12 +7,12 @@ extension APISchema {
   static let id = string("A transaction id: visible ASCII").with("pattern", "^[!-~]{1,100}$")
   static let name = string("An account's name, without control or invisible characters")
     .with("minLength", 1).with("maxLength", NameText.nameScalarCountMax).example("wallets/ann")
-  private static let currency = string("An ISO 4217 code, or a defined one; USD if absent")
+  private static let currency = string("An ISO 4217 code or a custom currency; USD if absent")
     .with("pattern", "^[A-Z][A-Z0-9_]{1,14}$").example("EUR")
   private static let digits = string().with("pattern", #"^[0-9]{1,31}(\.[0-9]{1,18})?$"#)
   private static let amount = anyOf(
     [digits.example("40.00"), number().with("exclusiveMinimum", 0)],
-    "Above 0, at most payment.amount_max, with no more decimals than the currency")
+    "A positive amount of at most payment.amount_max, with no more decimals than the currency")
   private static let limit = string().with("pattern", #"^-?[0-9]{1,31}(\.[0-9]{1,18})?$"#)
   private static let reference = string("Free text")
     .with("maxLength", NameText.referenceScalarCountMax).example("books")
@@ -28,7 +28,7 @@ extension APISchema {
     digits.example("50.00"), number().with("minimum", 0),
   ])
   private static let metadata: APISchema = map(
-    string(), "At most \(Metadata.byteCountMax) bytes in all. It can never be erased"
+    string(), "Metadata of at most \(Metadata.byteCountMax) bytes in total. It can never be erased"
   ).with("maxProperties", Metadata.pairCountMax)
   private static let spendingLimit: APISchema = object(
     "The most that the account may spend in each period. Null removes the limit",
@@ -60,42 +60,50 @@ extension APISchema {
       case "amount" where type.kind == .detailedPayment && place == .group:
         anyOf(
           [digits.example("40.00"), number().with("minimum", 0), choice("", ["all"])],
-          "As in a payment alone, or 0")
+          "An amount as in a single payment, except that a leg may also have 0")
       case "amount" where isPaying:
         anyOf(
           [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
-          amount.text + "; all needs balancing")
+          amount.text + "; the value 'all' needs balancing")
       case "amount" where type.kind == .adjustHold:
         amount.described(
-          "The new total, including what was captured. Needed without timeout_seconds")
+          "The hold's new total, including what was captured. Required unless "
+            + "timeout_seconds is set")
       case "force": boolean("Ignore all limits, and the states frozen and receive_only")
-      case "amount": amount.described("By default all that remains")
+      case "amount": amount.described("The amount; by default all that remains")
       case "floor":
         anyOf(
           [limit, number(), choice("", ["unlimited"])],
-          "How far available may fall; null: as the rule accounts.overdraft says")
-      case "ceiling": anyOf([limit, number()], "How far the balance may rise; null: no limit")
+          "The minimum available balance; null follows the rule accounts.overdraft")
+      case "ceiling": anyOf([limit, number()], "The maximum balance; null means no limit")
       case "entry_count":
         integer("The number of entries that the account must have").with("minimum", 0)
           .with("maximum", UInt64.max)
       case "balance_min", "balance_max", "available_min", "available_max":
-        anyOf([limit, number()], "A bound that this sum of the account must keep")
+        anyOf([limit, number()], "A limit that this sum of the account must satisfy")
       case "state":
         choice("Whether the account may send and receive", AccountStatus.allCases.map(\.name))
       case "expected_version":
-        integer("Reject it if the version is another").with("minimum", 0).with(
+        integer("Reject the operation if the account has another version").with("minimum", 0).with(
           "maximum", UInt64.max)
       case "metadata": type.kind == .annotate ? metadata.with("minProperties", 1) : metadata
       case "spending_limit": spendingLimit
-      case "expected_amount": unsigned.described("Reject it if the hold has a different total")
+      case "expected_amount":
+        unsigned.described("Reject the operation if the hold has a different total")
       case "reference": reference
-      case "balancing": choice("Whose limit lowers the amount", Balancing.allCases.map(\.name))
-      case "timeout_seconds": integer("When it expires", 1...Int(HoldOperation.timeoutSecondsMax))
+      case "balancing":
+        choice(
+          "Reduce the amount to what the limits of the sender, the receiver or both allow",
+          Balancing.allCases.map(\.name))
+      case "timeout_seconds":
+        integer(
+          "The number of seconds after which the hold expires",
+          1...Int(HoldOperation.timeoutSecondsMax))
       case "through": day.described("The last day to close")
       case "unchanged_since":
-        integer("Reject it if the figures have changed since this sequence", 0...Int.max)
+        integer("Reject the closing if the figures have changed since this sequence", 0...Int.max)
       case "member": member
-      case "final": boolean("Whether it releases the rest; true by default")
+      case "final": boolean("Whether the capture releases the rest of the hold; true by default")
       case "operations":
         array(named("GroupMember")).with("minItems", 1).with(
           "maxItems", GroupOperation.memberCountMax)
@@ -129,7 +137,9 @@ extension APISchema {
     if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
     if place != .group, type.kind.isDatable {
       fields.append(
-        Field("value_date?", day.described("Its day in the books, up to 366 days ahead").orNull))
+        Field(
+          "value_date?",
+          day.described("The date on which the operation is booked, up to 366 days ahead").orNull))
     }
     if place != .group { fields.append(Field("transaction_id?", id.orNull)) }
     return APISchema(.object(fields, isClosed: true))
@@ -165,7 +175,8 @@ extension APISchema {
   /// The named schemas of requests.
   static var requests: [(String, APISchema)] {
     let payment = object(
-      "A plain payment. Other fields are ignored, unless they ask for another operation",
+      "A payment without metadata, balancing, force or a value date. Unknown fields are "
+        + "ignored, but fields that would change what is moved, such as balancing, are refused",
       [
         "sender": name, "receiver": name.example("shop"), "amount": amount,
         "currency?": currency,
@@ -177,7 +188,9 @@ extension APISchema {
       action(["promote", "demote", "remove", "rotate_key"], "Changes one member", ["id": node]),
       action(["replace"], "Replaces a voter by a learner", ["id": node, "with": node]),
     ]
-    let rules = array(string("ROLE or ROLE=PREFIX").example("pay=wallets/"), "Empty removes it")
+    let rules = array(
+      string("ROLE or ROLE=PREFIX").example("pay=wallets/"),
+      "The principal's rules; an empty list removes the principal")
     let hash = string("SHA-256 of the whole key").with("pattern", "^[0-9a-fA-F]{64}$")
     let access = [
       action(["set"], "Replaces a principal's rules", ["principal": principal, "rules": rules]),
@@ -191,19 +204,31 @@ extension APISchema {
       [
         "key": choice(
           "", PolicyKey.allCases.filter { $0 != .featureLevel }.map(\.name) + [BookZone.ruleName]),
-        "value": anyOf([string(), number()], "GET /v1/policy says which values a rule takes"),
+        "value": anyOf(
+          [string(), number()],
+          "The new value; GET /v1/policy lists the values that each rule allows"),
       ])
     return operations + [
       ("PlainPayment", payment), ("MemberChange", anyOf(members)), ("AccessChange", anyOf(access)),
-      ("LeaderChange", object("By default to the longest log", ["to?": node]).closed),
+      (
+        "LeaderChange",
+        object("The new leader; by default the voter with the longest log", ["to?": node]).closed
+      ),
       ("RuleChange", rule.closed),
-      ("LevelChange", object("By default the highest", ["level?": integer("", 1...65_535)]).closed),
+      (
+        "LevelChange",
+        object(
+          "The feature level; by default the highest that any member supports",
+          ["level?": integer("", 1...65_535)]
+        ).closed
+      ),
     ]
   }
 
+  private static let count: APISchema = integer().with("minimum", 0).with("maximum", UInt64.max)
+
   /// Returns a parameter of an endpoint's query.
   static func parameter(_ name: String, of path: String) -> Field? {
-    let count = integer().with("minimum", 0).with("maximum", UInt64.max)
     let limitMax =
       switch path {
       case "/v1/events": FeedPage.Request.limitMax
@@ -222,59 +247,82 @@ extension APISchema {
     let schema: APISchema? =
       switch name {
       case "from" where path == "/v1/consistency": count.described("An earlier checkpoint's size")
-      case "from" where path == "/v1/trial-balance" || path == "/v1/movements":
-        day.described("The first day; by default the earliest")
-      case "through" where path == "/v1/movements":
-        day.described("The last day; by default the latest")
-      case "through": day.described("The last day; by default today")
-      case "on": day.described("The sums of the operations dated up to and including this day")
-      case "depth":
-        integer("Add up accounts by so many parts of their names", 1...NameText.nameScalarCountMax)
-      case "dates":
-        choice("value: by dates, with from and to as days; time by default", ["time", "value"])
-      case "from": time.described("From this corrected time on: " + time.text)
-      case "to": time.described("Before this corrected time: " + time.text)
-      case "at": time.described("The range of the balance at this time: " + time.text)
-      case "at_sequence": count.described("The sums after this event; not with at")
-      case "consistency": choice("How new the response must be", ["linearizable", "local"])
+      case "consistency":
+        choice(
+          "The consistency of the read: linearizable, or local for this node's own state",
+          ["linearizable", "local"])
       case "nearest": boolean("Whether a 404 suggests a similar name")
-      case "dry_run": boolean("Say what would happen now, and log nothing")
-      case "time": choice("Respond when the timestamp's latest time has passed", ["certain"])
+      case "dry_run": boolean("Report what would happen now, without recording anything")
+      case "time":
+        choice("Respond only when the timestamp has certainly passed (commit wait)", ["certain"])
       case "currency": currency
       case "account": Self.name
-      case "prefix" where !isSearch: string("Only accounts that begin with this text")
+      case "prefix" where !isSearch: string("Only accounts with this prefix")
       case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")
       case "order": choice("\(isSearch ? "desc" : "asc") by default", ["asc", "desc"])
       case "limit": integer("The maximum size of the page", 1...limitMax)
-      case "cursor": string("next_cursor of the last page, with the same filters")
+      case "cursor":
+        string("The next_cursor of the previous page, which must have the same filters")
       case "member": member
-      case "node": string("Only what the node with this name received")
+      case "node": string("Only payments that the node with this name received")
       case "format" where isStatement:
-        choice("json by default", Statement.Format.allCases.map(\.rawValue))
-      case "format": choice("prometheus by default", ["prometheus", "json", "summary"])
-      case "last_index": count.described("The last batch that the snapshot may have")
-      case "offset": count.described("The first byte")
+        choice("The output format; json by default", Statement.Format.allCases.map(\.rawValue))
+      case "format":
+        choice("The output format; prometheus by default", ["prometheus", "json", "summary"])
+      case "last_index": count.described("The last batch that the snapshot may include")
+      case "offset": count.described("The offset of the first byte to return")
       case "after":
         .anyOf(
           [string().with("pattern", "^([0-9]{1,19}|end)$"), position],
-          "position or next of the last page; 0 by default; end for what happens from now on")
-      case "id": choice("The ids of a stream; sequence by default", ["sequence", "position"])
+          "Start after this position or sequence; 0 by default, and 'end' for new events only")
+      case "id":
+        choice(
+          "What a stream uses as its event ids; sequence by default", ["sequence", "position"])
       case "type":
-        string("Only these types, with commas between them")
+        string("A comma-separated list of the types to include")
           .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
       case "wait": integer("Seconds to wait if there is no event", 0...Endpoint.feedWaitSecondsMax)
       case "entries" where path == "/v1/operations":
-        boolean("False returns each operation with its id, outcome and sequence alone")
-      case "entries": boolean("False leaves the entries out, and lists the postings as steps")
+        boolean("With false, return only the id, outcome and sequence of each operation")
+      case "entries":
+        boolean("With false, omit the entries, and list the postings in the field steps")
       default: nil
       }
-    return (schema ?? searchParameter(name)).map { Field(isRequired ? name : name + "?", $0) }
+    return (schema ?? periodParameter(name, of: path) ?? searchParameter(name))
+      .map { Field(isRequired ? name : name + "?", $0) }
+  }
+
+  private static func periodParameter(_ name: String, of path: String) -> APISchema? {
+    switch name {
+    case "from" where path == "/v1/trial-balance" || path == "/v1/movements":
+      day.described("The first day; by default the earliest")
+    case "through" where path == "/v1/movements":
+      day.described("The last day; by default the latest")
+    case "through": day.described("The last day; by default today")
+    case "on": day.described("The sums of the operations dated up to and including this day")
+    case "depth":
+      integer(
+        "Group accounts by this many leading parts of their names",
+        1...NameText.nameScalarCountMax)
+    case "dates":
+      choice(
+        "With 'value', entries are selected by booking date, and 'from' and 'to' are "
+          + "days; the default is 'time'", ["time", "value"])
+    case "from": time.described("From this corrected time on: " + time.text)
+    case "to": time.described("Before this corrected time: " + time.text)
+    case "at": time.described("The range of the balance at this time: " + time.text)
+    case "at_sequence":
+      count.described(
+        "The sums after the event with this sequence; cannot be combined with the "
+          + "parameter 'at'")
+    default: nil
+    }
   }
 
   private static func searchParameter(_ name: String) -> APISchema? {
     switch name {
     case QueryText.pairParameter:
-      string("Only those with this pair of metadata; write its key in the place of KEY")
+      string("Only results with this metadata pair; replace KEY with its key")
     case "original": id.described("Only operations that refer to this one")
     case "prefix":
       string("Only operations of accounts with this prefix, which must end in /")
@@ -284,16 +332,20 @@ extension APISchema {
     case "balance_max": limit.described("Only accounts with at most this balance; needs currency")
     case "state": choice("Only accounts in this state", AccountStatus.allCases.map(\.name))
     case "includes":
-      string("Only these types, and groups that have one; with commas between them")
-        .with(
-          "pattern",
-          "^T(,T)*$".replacing("T", with: "(\(SearchTerm.includedNames.joined(separator: "|")))"))
-    case "value_date_from": day.described("Only what was given this value date or a later one")
+      string(
+        "A comma-separated list of types. Only operations of these types are returned, and "
+          + "groups that have such a leg"
+      )
+      .with(
+        "pattern",
+        "^T(,T)*$".replacing("T", with: "(\(SearchTerm.includedNames.joined(separator: "|")))"))
+    case "value_date_from": day.described("Only operations with this value date or a later one")
     case "value_date_through":
-      day.described("Only what was given this value date or an earlier one")
-    case "force": choice("Only what has a forced posting", ["true"])
-    case "status": choice("Only this outcome", ["applied", "rejected"])
-    case "containing": string("Only names with this text, in any case of ASCII letters")
+      day.described("Only operations with this value date or an earlier one")
+    case "force": choice("Only operations with a forced posting", ["true"])
+    case "status": choice("Only operations with this outcome", ["applied", "rejected"])
+    case "containing":
+      string("Only names that contain this text, ignoring the case of ASCII letters")
     default: nil
     }
   }

@@ -58,7 +58,8 @@ final class FeedReader: Sendable {
     guard node.feed.readers.enter() else {
       throw HTTPProblem(
         503, "overloaded",
-        "This node has as many readers of the feed as http.feed_readers_max allows; ask another",
+        "This node has as many readers of the feed as http.feed_readers_max allows; try "
+          + "another node",
         retryAfterSeconds: 1)
     }
     (self.request, self.node) = (request, node)
@@ -88,8 +89,8 @@ final class FeedReader: Sendable {
         ? FeedPosition(next: sequence) : try await feed.position(after: after?.sequence ?? end)
     } catch { throw HTTPProblem(error) }
     let cause =
-      "this position is of another cluster, or later than the backup "
-      + "that this one was restored from"
+      "this position belongs to another cluster, or is later than the backup that this "
+      + "cluster was restored from"
     guard sequence <= end || isLocal else {
       throw HTTPProblem(
         409, "after_beyond_log", "The log ends at event \(end.rawValue): \(cause)", field: "after")
@@ -97,7 +98,7 @@ final class FeedReader: Sendable {
     guard after?.mark == nil || after?.mark == position.mark else {
       throw HTTPProblem(
         409, "history_differs",
-        "The log has other events up to \(sequence.rawValue) than the reader has seen: \(cause)",
+        "The log has other events up to \(sequence.rawValue) than the client has seen: \(cause)",
         field: "after")
     }
     return position
@@ -177,7 +178,7 @@ package final class EventStream: Sendable, Hashable {
     guard isCovered else {
       throw HTTPProblem(
         403, "rights_changed",
-        "The reader may read less than before; it would pass events or entries")
+        "The client's permissions were reduced, so it would miss events or entries")
     }
     let isDue = due <= .now
     // A node that is cut off must not pass for an idle cluster.
@@ -252,5 +253,6 @@ extension QueryText {
 extension HTTPProblem {
   package static let readerTooSlow = HTTPProblem(
     408, "reader_too_slow",
-    "The reader took nothing for too long; connect again with the id of the last event")
+    "The client has not read from the stream for too long; reconnect with the id of the "
+      + "last event")
 }

@@ -145,7 +145,8 @@ struct FeedWindow: Sendable {
 
   /// A record that may be an event of the feed.
   fileprivate enum Candidate {
-    /// `isPlain` says whether it may be a plain payment, whose outcome only the ledger has.
+    /// An operation. `isPlain` says whether it may be a plain payment, whose outcome only the
+    /// ledger has.
     case operation(DecidedOperation, isPlain: Bool)
     case expiry(HoldExpiry, EventSequence, LogIndex)
 

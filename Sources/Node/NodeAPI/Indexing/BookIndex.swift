@@ -59,8 +59,8 @@ package final class BookIndex: Sendable {
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
 
-  /// `searchedKeys` are the keys of metadata that can be searched, or empty for all, nil for no
-  /// search.
+  /// Creates the index. `searchedKeys` lists the searchable metadata keys. An empty list means all
+  /// keys, and nil turns the search off.
   package init(
     in dataDirectory: String, of node: any FeedResource & StatusResource, searchedKeys: [String]?,
     logger: Logger
@@ -117,10 +117,11 @@ package final class BookIndex: Sendable {
       return exchange(&progress.failure, with: failure) != failure
     }
     if isDamage {
-      logger.warning("the index is damaged, or of another history or setting; it is made again")
+      logger.warning(
+        "the index is corrupted, or belongs to another history or other settings; it is rebuilt")
       totals.withLock { $0 = [] }
     } else if isNew {
-      logger.error("the index does not go on", metadata: ["reason": "\(reason)"])
+      logger.error("indexing has stalled", metadata: ["reason": "\(reason)"])
     }
     try? await Task.sleep(for: .milliseconds(isDamage ? 100 : 1000))
     guard StoreDamage.isFullDisk(error) else { return }
@@ -340,8 +341,8 @@ extension BookIndex {
       503, "index_building",
       "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
         + (now.reached > node.publishedEnd().sequence ? ", but the node is still catching up" : "")
-        + (now.failure == nil ? "" : ", and does not go on: its log says why")
-        + "; ask again, or ask another node",
+        + (now.failure == nil ? "" : ", and indexing has stalled: the node's log says why")
+        + "; retry, or try another node",
       retryAfterSeconds: 1)
     problem.progress = [reached.rawValue, wanted.rawValue]
     return problem

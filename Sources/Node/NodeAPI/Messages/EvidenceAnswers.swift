@@ -8,13 +8,13 @@ extension HTTPProblem {
   /// No checkpoint signed by a majority covers the requested part of the log yet.
   static let unsigned = HTTPProblem(
     503, "not_signed_yet",
-    "No checkpoint signed by a majority of the nodes covers this yet; ask again",
+    "No checkpoint signed by a majority of the nodes covers this event yet; retry",
     retryAfterSeconds: 1)
 
   /// This node knows the keys of fewer than a majority of the nodes.
   static let keysUnknown = HTTPProblem(
     503, "keys_unknown",
-    "This node does not know the keys of a majority yet; ask again, or ask another node",
+    "This node does not know the keys of a majority yet; retry, or try another node",
     retryAfterSeconds: 1)
 
   init(_ refusal: EvidenceRefusal) {

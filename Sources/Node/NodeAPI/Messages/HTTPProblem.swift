@@ -184,7 +184,7 @@ extension HTTPProblem {
       case .truncated: "it ends before the last payment does"
       case .invalidField("magic", _): "it does not begin with SPB1"
       case .invalidField("count", _): "it has no payments"
-      case .invalidField("end", _): "there is more after the last payment"
+      case .invalidField("end", _): "extra data follows the last payment"
       case .invalidField(let field, let offset): "\(field) is wrong, at byte \(offset)"
       case .malformedVarint(let offset): "there is no number at byte \(offset)"
       }
@@ -197,8 +197,8 @@ extension HTTPProblem {
   static func recordUnreadable(_ sequence: EventSequence) -> HTTPProblem {
     HTTPProblem(
       500, "log_unreadable",
-      "The payment was made, as event \(sequence.rawValue), but this node cannot read its record"
-        + " now; ask another node")
+      "The payment was made, as event \(sequence.rawValue), but this node cannot read its "
+        + "record now; try another node")
   }
 
   static let noPayments = HTTPProblem(400, "body_empty", "The request has no payments")
@@ -212,8 +212,8 @@ extension HTTPProblem {
   /// As many requests with many payments are in progress as the settings allow.
   package static let tooManyBatches = HTTPProblem(
     503, "overloaded",
-    "This request recorded nothing: too many requests with many payments are in progress on this"
-      + " node. Send it again then, or to another node",
+    "This request recorded nothing: too many batch requests are in progress on this node. "
+      + "Retry later, or at another node",
     retryAfterSeconds: 1)
 
   package static func contentTypeMissing(_ wanted: [BodyContent]) -> HTTPProblem {
@@ -259,8 +259,9 @@ extension HTTPProblem {
   static func notPlain(_ field: String) -> HTTPProblem {
     HTTPProblem(
       400, "field_unsupported",
-      "Field \(field) asks for more than a plain payment, and here the whole amount would be paid "
-        + "at once; send operations to POST /v1/operations, with dry_run in the query", field: field
+      "Field \(field) is not supported by a plain payment, which would pay the whole "
+        + "amount at once; send operations to POST /v1/operations, and put dry_run in the query",
+      field: field
     )
   }
 
@@ -311,8 +312,8 @@ extension HTTPProblem {
   static func outcomeUnknown(_ id: TransactionID) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
-      "The outcome is not known yet: ask GET /v1/operations/\(id.text), or send the payment again "
-        + "with the same transaction_id, which is always safe", retryAfterSeconds: 1)
+      "The outcome is not known yet: check GET /v1/operations/\(id.text), or send the "
+        + "payment again with the same transaction_id, which is always safe", retryAfterSeconds: 1)
   }
 
   /// Answer of `/readyz` while the node refuses payments.
@@ -361,17 +362,17 @@ extension HTTPProblem {
     switch problem {
     case .busy(let seconds):
       self.init(
-        503, "overloaded", "Too many reads are in progress on this node; ask again",
+        503, "overloaded", "Too many reads are in progress on this node; retry",
         retryAfterSeconds: max(seconds, 1))
     case .unconfirmed(let seconds):
       self.init(
         503, "read_unconfirmed",
-        "No leader confirmed that this node is up to date: the cluster has no majority, or is "
-          + "electing a leader; ask again, or ask with consistency=local for this node's own state",
+        "No leader confirmed that this node is up to date: the cluster has no majority, or "
+          + "is electing a leader; retry, or pass consistency=local for this node's own state",
         retryAfterSeconds: max(seconds, 1))
     case .stopping:
       self.init(
-        503, "stopping", "This node is stopping; ask another node", retryAfterSeconds: 1)
+        503, "stopping", "This node is stopping; try another node", retryAfterSeconds: 1)
       closes = true
     case .unknownNode(let name, let known):
       self.init(
@@ -381,12 +382,13 @@ extension HTTPProblem {
     case .resultsUnreadable:
       self.init(
         500, "results_unreadable",
-        "This node could not read the results of a segment, and is restoring them; ask again, or "
-          + "ask another node", retryAfterSeconds: 1)
+        "This node could not read the results of a segment, and is restoring them; retry, "
+          + "or try another node", retryAfterSeconds: 1)
     case .unreadable:
       self.init(
         500, "log_unreadable",
-        "This node could not read its log; ask another node and look at this node's own log")
+        "This node could not read its log files; try another node, and check this node's "
+          + "log output")
     }
   }
 }

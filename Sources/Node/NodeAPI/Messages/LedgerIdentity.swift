@@ -7,7 +7,7 @@ import Synchronization
 final class LedgerIdentity: Sendable {
   /// How long requests wait for the first read. The first segment may be in an archive.
   private static let patience = Duration.seconds(1)
-  /// Time from a read that has failed to the next.
+  /// The delay before a failed read is retried.
   private static let retryInterval = Duration.seconds(60)
 
   private let feed: Feed

@@ -98,7 +98,7 @@ extension QueryText {
 
 extension HTTPProblem {
   static let badCursor = HTTPProblem(
-    400, "cursor_invalid", "cursor must be a next_cursor of an earlier answer", field: "cursor")
+    400, "cursor_invalid", "cursor must be a next_cursor of an earlier response", field: "cursor")
   static let otherList = HTTPProblem(
     400, "cursor_invalid",
     "cursor belongs to a list with other filters or another order: use those, or omit the cursor",

@@ -63,7 +63,8 @@ package enum ReadProblem: Error, Hashable, Sendable {
 
   package init(_ error: LogError) {
     self = .unreadable(
-      reason: error.damagedSegment.map { "segment \($0) is damaged or missing" } ?? error.sentence)
+      reason: error.damagedSegment.map { "segment \($0) is corrupted or missing" } ?? error.sentence
+    )
   }
 }
 

@@ -77,7 +77,7 @@ package struct OperatorBody {
     ]
     for name in names.sorted() where name != "action" && !(allowed[action]?.contains(name) ?? true)
     {
-      throw Self.invalid(name, "does not belong to the action \(action); leave it out")
+      throw Self.invalid(name, "does not belong to the action \(action); omit it")
     }
     switch action {
     case "set":
@@ -143,10 +143,10 @@ package struct OperatorBody {
     let isAdding = action == "add"
     let isReplacing = action == "replace"
     for name in ["peer", "client"] where !isAdding && self[name] != nil {
-      throw Self.invalid(name, "belongs to the action add only; leave it out")
+      throw Self.invalid(name, "belongs to the action add only; omit it")
     }
     if !isReplacing && self["with"] != nil {
-      throw Self.invalid("with", "belongs to the action replace only; leave it out")
+      throw Self.invalid("with", "belongs to the action replace only; omit it")
     }
     switch action {
     case "add": return .addLearner(try member())
@@ -253,7 +253,8 @@ extension OperatorBody {
       }
       guard names.insert(name).inserted else {
         throw HTTPProblem(
-          400, "json_duplicate_key", "Field \(name) is given twice; give it once", field: name)
+          400, "json_duplicate_key", "Field \(name) is specified twice; specify it once",
+          field: name)
       }
       switch try Self.value(&scanner, bytes, field: name) {
       case .boolean(let value) where booleans.contains(name): fields.append((name, "\(value)"))

@@ -33,7 +33,7 @@ extension AnswerText {
     }
     let zone: JSONMembers = [
       "key": BookZone.ruleName, "value": status.policy.zoneName ?? BookZone.utc.name,
-      "set": status.policy.zoneName != nil, "values": "an IANA name",
+      "set": status.policy.zoneName != nil, "values": "an IANA time zone name",
     ]
     return [
       "node_id": identity.name, "applied_index": status.appliedIndex, "policy": rules + [zone],

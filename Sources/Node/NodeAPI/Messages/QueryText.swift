@@ -32,7 +32,8 @@ struct QueryText {
       }
       guard !pairs.contains(where: { $0.name.utf8.elementsEqual(nameBytes) }) else {
         throw HTTPProblem(
-          400, "parameter_repeated", "Parameter \(name) is given twice; give it once", field: name)
+          400, "parameter_repeated", "Parameter \(name) is specified twice; specify it once",
+          field: name)
       }
       pairs.append((name, value))
     }

@@ -43,11 +43,11 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let (sequence, time) = (try request.query.sequence("at_sequence"), try request.query.time("at"))
     guard sequence == nil || time == nil else {
-      throw .parameter("at", "Give at or at_sequence, not both")
+      throw .parameter("at", "Specify at or at_sequence, not both")
     }
     let day = try request.query.day("on")
     guard day == nil || sequence == nil && time == nil else {
-      throw .parameter("on", "Give on without at and at_sequence")
+      throw .parameter("on", "The parameter on cannot be combined with at or at_sequence")
     }
     let (key, state) = try await node.account(named: request)
     let isPast: Bool = day != nil || sequence != nil || time != nil

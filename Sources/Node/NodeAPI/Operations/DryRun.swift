@@ -105,6 +105,6 @@ extension NodeResources {
 extension HTTPProblem {
   fileprivate static let tooManySteps = HTTPProblem(
     413, "too_many_steps",
-    "The originals of this dry run have more than \(DryRunPlan.stepCountMax) steps; divide it "
-      + "into several requests")
+    "The operations that this dry run refers to have more than \(DryRunPlan.stepCountMax) "
+      + "postings; divide it into several requests")
 }

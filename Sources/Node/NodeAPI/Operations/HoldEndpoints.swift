@@ -45,7 +45,8 @@ extension Endpoint {
     else {
       throw HTTPProblem(
         404, OutcomeCode.holdUnknown.name,
-        "There is no hold \(StepName(id, member: member).text); in a group, name its member too")
+        "There is no hold \(StepName(id, member: member).text); for a leg of a group, also "
+          + "specify member")
     }
     var json = JSONWriter(capacity: 512)
     json.hold(hold, of: try await node.operations(of: [hold])[0])

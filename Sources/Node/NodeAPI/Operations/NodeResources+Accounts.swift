@@ -94,8 +94,8 @@ extension RequestParty {
     guard let name = try? NameText.accountName(given) else {
       throw HTTPProblem(
         400, "account_invalid",
-        "An account has 1 to \(NameText.nameScalarCountMax) characters without control or "
-          + "invisible ones", field: "account")
+        "An account name has 1 to \(NameText.nameScalarCountMax) characters, none of them "
+          + "control or invisible characters", field: "account")
     }
     try require(name, field: "account")
     return name
@@ -103,7 +103,8 @@ extension RequestParty {
 }
 
 extension HTTPProblem {
-  /// `others` are the currencies in which an account of that name exists.
+  /// Returns the error for an unknown account. `others` are the currencies in which an account of
+  /// that name exists.
   static func unknownAccount(_ key: AccountKey, others: [Currency]) -> HTTPProblem {
     let codes: [String] = others.map(\.code)
     var problem: HTTPProblem = HTTPProblem(

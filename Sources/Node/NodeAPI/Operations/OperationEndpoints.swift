@@ -13,7 +13,7 @@ extension Endpoint {
   static let operations = [
     Endpoint(
       "POST", "/v1/operations", for: [.pay, .accounts, .capture, .open, .annotate],
-      "makes up to 8,192 operations of any type",
+      "applies up to 8,192 operations of any type",
       parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList,
       shortcut: shortList),
     Endpoint(
@@ -37,7 +37,7 @@ extension Endpoint {
       "refunds a payment, a capture or a group", making: RefundOperation.self, variable: "payment"),
     Endpoint(
       "POST", "/v1/groups", for: [.pay, .accounts, .capture, .open],
-      "makes up to 64 operations atomically", making: GroupOperation.self),
+      "applies up to 64 operations atomically", making: GroupOperation.self),
   ]
 
   /// The client libraries send a single operation as a batch request with one element.
@@ -175,7 +175,8 @@ extension HTTPProblem {
   static func operationInDoubt(_ id: TransactionID) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
-      "The outcome is not known yet: ask GET /v1/operations/\(id.text), or send the operation "
-        + "again with the same transaction_id, which is always safe", retryAfterSeconds: 1)
+      "The outcome is not known yet: check GET /v1/operations/\(id.text), or send the "
+        + "operation again with the same transaction_id, which is always safe", retryAfterSeconds: 1
+    )
   }
 }

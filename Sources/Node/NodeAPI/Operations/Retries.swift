@@ -124,7 +124,7 @@ extension HTTPProblem {
   static func retryUnchecked(because cause: HTTPProblem) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
-      "This node cannot check now whether an earlier request has made the operation "
+      "This node cannot check now whether an earlier request has applied the operation "
         + "(\(cause.code)); send the same request again", retryAfterSeconds: 1)
   }
 }

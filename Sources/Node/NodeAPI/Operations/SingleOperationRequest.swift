@@ -15,7 +15,7 @@ struct SingleOperationRequest {
   /// The fields from outside the body, each with its source for error messages.
   private var given: [(name: String, text: [UInt8], source: String)]
 
-  /// `variable` is the field that the path gives.
+  /// Reads a request whose path supplies the field `variable`.
   init(
     _ type: any OperationContent.Type, variable: String? = nil, _ request: EndpointRequest,
     _ node: NodeResources

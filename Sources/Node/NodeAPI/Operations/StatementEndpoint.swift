@@ -24,7 +24,7 @@ extension Endpoint {
     guard let from = try request.query.time("from"), let to = try request.query.time("to"),
       from < to
     else {
-      throw .parameter("from", "Give from, and a later to")
+      throw .parameter("from", "Specify the parameters from and to, with to later than from")
     }
     var days: Range<Day>?
     if try request.query.choice("dates", ["time", "value"]) == "value",

@@ -55,7 +55,7 @@ extension NodeResources {
     own.lenientRules = PolicyKey.strict.filter { status.policy[$0] == 1 }.map(
       \.name)
     let silent = status.members.filter { $0.health == .down }.map {
-      ExaminedNode(identity.name(of: $0.id), silence: "\(identity.name) does not hear it")
+      ExaminedNode(identity.name(of: $0.id), silence: "\(identity.name) cannot reach it")
     }
     let voterCount = status.members.count { $0.role == .voter }
     return Diagnosis([own] + silent, voterCount: voterCount).findings

@@ -35,7 +35,7 @@ extension Endpoint {
       parameters: ["from"], consistency),
     Endpoint(
       "GET", "/v1/trust-policy", for: [.readEvents, .audit, .backup],
-      "returns the public keys whose signatures count"
+      "returns the trust policy with the nodes' public keys"
     ) {
       _, node async throws(HTTPProblem) in
       guard let policy = node.evidence.trustPolicy() else { throw .keysUnknown }
@@ -87,7 +87,7 @@ extension Endpoint {
       }
     },
     Endpoint(
-      "POST", "/v1/backups", for: [.backup], "notes a complete backup in this node's metrics"
+      "POST", "/v1/backups", for: [.backup], "records a completed backup in this node's metrics"
     ) {
       request, node async throws(HTTPProblem) in
       try request.read { body throws(HTTPProblem) in try OperatorBody.requireEmpty(body) }
@@ -121,7 +121,8 @@ extension Endpoint {
       guard hidden.isEmpty else {
         throw HTTPProblem(
           403, "members_hidden",
-          "A receipt shows the whole operation, and parts of this one concern only other accounts")
+          "A receipt shows the whole operation, and this one has legs that the client may "
+            + "not read")
       }
     }
     switch found.known {

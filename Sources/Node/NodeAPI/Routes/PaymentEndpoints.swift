@@ -39,7 +39,7 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     if let one = try single(request, node) { return try await one.run() }
     guard try !request.query.isDryRun else {
-      throw .parameter(dryRun, "Send the dry run of a list to POST /v1/operations")
+      throw .parameter(dryRun, "Send the dry run of a batch request to POST /v1/operations")
     }
     return request.content == .packedPayments
       ? try await payPacked(request, node) : try await payList(request, node)

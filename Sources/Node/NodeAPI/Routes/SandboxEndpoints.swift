@@ -29,7 +29,8 @@ package enum ClockMove: Sendable {
     switch (body["advance_seconds"], try body.sandboxTime()) {
     case (let text?, nil):
       guard let seconds = Double(text), abs(seconds) < 4.2e9 else {
-        throw OperatorBody.invalid("advance_seconds", "must be a number, and end before 2100")
+        throw OperatorBody.invalid(
+          "advance_seconds", "must be a number of seconds that keeps the clock before 2100")
       }
       let whole: Double = seconds.rounded(.down)
       self = .by(Int64(whole) * 1_000_000_000 + Int64((seconds - whole) * 1e9))

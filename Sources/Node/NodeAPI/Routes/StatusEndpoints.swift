@@ -6,7 +6,7 @@ extension Endpoint {
   static let states = [
     Endpoint(
       "GET", "/health", for: [],
-      "reports the node's health in short; 503 while it refuses payments",
+      "summarizes the node's health; 503 while it refuses payments",
       parameters: [ReadConsistency.parameter]
     ) { request, node async throws(HTTPProblem) in
       var answer = try await status(request, node, fresh: false) { $0.health($1, $2) }

@@ -108,7 +108,9 @@ extension QueryText {
     for (name, value) in pairs where name.utf8.starts(with: Self.pairStart) {
       let term = SearchTerm(.metadata, key: Array(name.utf8.dropFirst(Self.pairStart.count)), value)
       let field = String(name.prefix(100))
-      guard !term.key.isEmpty else { throw .parameter(field, "A key must follow metadata.") }
+      guard !term.key.isEmpty else {
+        throw .parameter(field, "The parameter metadata. must be followed by a key")
+      }
       guard found.count < OperationFilter.pairCountMax else {
         throw .parameter(
           field, "A search takes up to \(OperationFilter.pairCountMax) pairs of metadata")
@@ -132,7 +134,7 @@ extension HTTPProblem {
   static func types(_ names: [String], parameter name: String = "type") -> HTTPProblem {
     .parameter(
       name,
-      "\(name) must be one or more of these, with commas between them: "
+      "\(name) must be one or more of these, separated by commas: "
         + names.joined(separator: ", "))
   }
 }

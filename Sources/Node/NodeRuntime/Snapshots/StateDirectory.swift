@@ -11,7 +11,7 @@ package import Trust
 package struct DamagedSnapshotError: Error, CustomStringConvertible {
   let id: SnapshotID
 
-  package var description: String { "\(id) is damaged, or of another version" }
+  package var description: String { "\(id) is corrupted, or was written by another version" }
 }
 
 /// The snapshots of a data directory with their files of ids and results, for backups and audits.
@@ -60,7 +60,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
   }
 
   /// Opens and checks a snapshot. A file of ids that a merge has extended beyond it is omitted, and
-  /// a restore makes those ids again.
+  /// a restore rebuilds those ids.
   package func contents(of id: SnapshotID, results ranges: [ClosedRange<EventSequence>]) throws
     -> Contents
   {
@@ -111,15 +111,15 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
     defer { _ = (opener.ids.ranges(), opener.results.ranges()) }
     let snapshot: LoadedSnapshot = try load(SnapshotID(list.index))
     guard snapshot.ledger.lastSequence == list.lastSequence else {
-      throw StateError("its list is of another snapshot")
+      throw StateError("its list of files belongs to another snapshot")
     }
     let opened: OpenedLog<FileSystem>?
     do throws(LogError) { opened = try opener.open(from: snapshot) } catch {
-      throw StateError("it does not fit this log (\(error.sentence))")
+      throw StateError("it does not match this log (\(error.sentence))")
     }
     guard let opened else { throw StateError("files of its ids or results are missing") }
     guard opened.recovery.checkpoint == end, let image = opened.recovery.image() else {
-      throw StateError("it does not lead to the signed checkpoint")
+      throw StateError("a replay from it does not match the signed checkpoint")
     }
     if list.index < end.index { _ = try? opener.snapshots.write(image) }
     return image.ledger.cluster

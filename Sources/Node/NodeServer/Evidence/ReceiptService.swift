@@ -273,7 +273,9 @@ final class ReceiptService: Sendable {
     let new = MemberTrust.steps(theirs.steps, leadingTo: succession, of: cluster) + later
     for step in new {
       do throws(EvidenceProblem) { try directory.write(step) } catch {
-        logger.warning("evidence could not be written", metadata: ["reason": "\(error)"])
+        logger.warning(
+          "a signed checkpoint or membership change could not be written to evidence/",
+          metadata: ["reason": "\(error)"])
         return nil
       }
       state.withLock { $0.insert(step) }
@@ -317,7 +319,7 @@ final class ReceiptService: Sendable {
     pool.submit { [self] state in
       guard case .active = state else { return }
       do throws(EvidenceProblem) { check(try directory.checkpointNames()[...], keys) } catch {
-        logger.warning("evidence cannot be listed", metadata: ["reason": "\(error)"])
+        logger.warning("the directory evidence/ cannot be listed", metadata: ["reason": "\(error)"])
       }
     }
   }
@@ -332,7 +334,7 @@ final class ReceiptService: Sendable {
         }
       } catch {
         logger.warning(
-          "evidence cannot be read", metadata: ["file": "\(name)", "reason": "\(error)"])
+          "a file in evidence/ cannot be read", metadata: ["file": "\(name)", "reason": "\(error)"])
       }
     }
     let rest = names.dropFirst(Self.checkedTogether)
@@ -348,7 +350,9 @@ final class ReceiptService: Sendable {
     pool.submit { [logger] state in
       guard case .active = state else { return }
       do throws(EvidenceProblem) { try body() } catch {
-        logger.warning("evidence could not be written", metadata: ["reason": "\(error)"])
+        logger.warning(
+          "a signed checkpoint or membership change could not be written to evidence/",
+          metadata: ["reason": "\(error)"])
       }
     }
   }

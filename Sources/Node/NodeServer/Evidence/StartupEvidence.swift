@@ -66,8 +66,8 @@ struct StartupEvidence: Sendable {
     {
       logger.warning(
         """
-        the node's private key is missing, and a new one is made. Other nodes refuse the new key, \
-        and old trust policies do not lead to it. Restore the old file if there is a copy
+        the node's private key is missing, and a new one is generated. Other nodes refuse the new \
+        key, and old trust policies do not accept it. Restore the old file if there is a copy
         """,
         metadata: ["file": "\(settings.dataDirectory)/evidence/key"])
     }

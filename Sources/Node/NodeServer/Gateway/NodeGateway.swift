@@ -112,9 +112,9 @@ final class NodeGateway: PaymentResource, LedgerResource {
     guard node.isAbstaining else { return nil }
     return Unavailability(
       "abstaining",
-      "no leader is known, and this node may not vote for every node: its disk lost acknowledged"
-        + " entries, or its data directory is an old copy; if a majority is in this state, see"
-        + " --vouch-for-log in Troubleshoot.md")
+      "no leader is known, and this node may not vote for every node: its disk lost "
+        + "acknowledged log entries, or its data directory is an old copy; if a majority is in "
+        + "this state, see --vouch-for-log in Troubleshoot.md")
   }
 
   private func silence(of peer: NodeID, _ refusal: PeerRefusal) -> String {
@@ -284,7 +284,7 @@ extension NodeGateway: AdministrationResource {
     while await core.needsEvidenceKey(), !Task.isShuttingDownGracefully {
       if case .done = await administer(.rotateKey(identity.id, publicKey: [])) {
         environment.logger.warning(
-          "this node has replaced an evidence key that it had lost: distribute a new trust policy")
+          "this node has replaced a signing key that it had lost: distribute a new trust policy")
       }
       guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return }
     }
@@ -423,19 +423,22 @@ extension NodeGateway: StatusResource {
         cluster: environment.evidence.cluster)
     }
     for segment in status.scrub.damaged {
-      status.reasons.append("\(segment.fileName) is damaged on this disk and not repaired yet.")
+      status.reasons.append("\(segment.fileName) is corrupted on this disk and not repaired yet.")
     }
     if snapshot.isAbstaining {
       status.reasons.append(
-        "This node's disk lost acknowledged entries: until it holds an entry of a later leader, it"
-          + " does not vote, or only for nodes with newer logs."
+        "This node's disk lost acknowledged log entries: until it holds an entry of a "
+          + "later leader, it does not vote, or only for nodes with newer logs."
       )
     }
     for peer in snapshot.peers where peer.health != .healthy {
       status.reasons.append("\(identity.name(of: peer.id)) is \(peer.health.rawValue).")
     }
     if snapshot.clock.reading.status != .synchronized && !snapshot.peers.isEmpty {
-      status.reasons.append("The clock is \(snapshot.clock.reading.status).")
+      status.reasons.append(
+        snapshot.clock.reading.status == .holdover
+          ? "The clock has lost its time sources."
+          : "The clock is \(snapshot.clock.reading.status).")
     }
     status.health =
       status.unavailability != nil ? .unavailable : status.reasons.isEmpty ? .healthy : .degraded

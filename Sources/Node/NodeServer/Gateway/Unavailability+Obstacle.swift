@@ -52,22 +52,23 @@ extension Unavailability {
     case .clockSettling:
       self.init(
         "clock_settling",
-        "this node has just started and compares its clock with the other nodes' clocks",
+        "this node has just started and is still comparing its clock with the other nodes' clocks",
         retryAfterSeconds: 1)
     case .overloaded:
-      self.init("overloaded", "too many payments wait on this node", retryAfterSeconds: 1)
+      self.init("overloaded", "too many payments are waiting on this node", retryAfterSeconds: 1)
     case .noLeader:
       self.init(
         "no_majority", "this node knows no leader: no majority is up, or an election is under way",
         retryAfterSeconds: electionSeconds)
     case .catchingUp:
       self.init(
-        "behind", "this node has just started and asks the leader what was committed before",
+        "behind",
+        "this node has just started and is still learning from the leader what is committed",
         retryAfterSeconds: 1)
     case .stalled:
       self.init(
         "no_majority",
-        "logged payments are not committed: a leader is known, but too few voters write their logs",
+        "payments cannot be committed: a leader is known, but too few voters write their logs",
         retryAfterSeconds: electionSeconds)
       isOnlyHere = false
     case .behind(let batches):
@@ -81,9 +82,9 @@ extension Unavailability {
   private init(_ found: Outdatedness, name: String) {
     self.init(
       "outdated",
-      "this node is outdated: the cluster was restored (\(name) has \(found.marks.words)), and this"
-        + " node's log is of the abandoned history; keep its data directory, and restore the node"
-        + " from a new backup or replace it")
+      "this node is outdated: the cluster was restored (\(name) has \(found.marks.words)), "
+        + "and this node's log belongs to the abandoned history; keep its data directory, and "
+        + "restore the node from a new backup or replace it")
   }
 
   private init(_ shortfall: LevelShortfall, name: String) {

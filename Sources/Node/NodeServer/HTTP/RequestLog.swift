@@ -31,7 +31,7 @@ final class RequestLog: Sendable {
   }
 
   /// Logs a response: an error as information, ten a second at most, and all others for debugging.
-  /// Paths are omitted, because they have names and ids. `end`: monotonic nanoseconds.
+  /// Paths are omitted, because they have names and ids. `end` is in monotonic nanoseconds.
   func answered(_ id: String, _ facts: RequestFacts, status: Int, nanoseconds: Int64, end: Int64) {
     let isNoted = status >= 400 && failures.withLock { $0.take(end) } != nil
     logger.log(

@@ -61,15 +61,14 @@ struct OperatorLog {
     case .successionBroken(let voters):
       logger.warning(
         """
-        too few of the voters before the last changes of members have signed them and are still \
-        members: an earlier trust policy no longer leads to the present members; distribute a new \
-        one
+        too few of the earlier voters have signed the latest membership changes: older trust \
+        policies no longer accept the present members; distribute a new one
         """,
         metadata: ["voters before": "\(voters.map(name))"])
     case .evidenceKeyMissing:
       logger.warning(
         """
-        this node does not have the evidence key that the log names for it, so its signatures do \
+        this node does not have the signing key that the log names for it, so its signatures do \
         not count. Give it a new one: syncpay members rotate-key
         """)
     case .refused(let peer):
@@ -125,7 +124,7 @@ struct OperatorLog {
     case .contradicted(let peer, let index):
       logger.critical(
         """
-        a peer's log contradicts this node's committed log: this node neither votes nor accepts \
+        a peer's log conflicts with this node's committed log: this node neither votes nor accepts \
         payments until a leader's batches continue its log; run syncpay-audit verify on both data \
         directories
         """,
@@ -133,13 +132,14 @@ struct OperatorLog {
     case .contradictionDenied(let peer, let index):
       logger.critical(
         """
-        a peer's log contradicts the committed log of this node and of the leader: it is ignored, \
-        and the cluster continues without that peer; run syncpay-audit verify on its data directory
+        a peer's log conflicts with the committed log of this node and of the leader: it is \
+        ignored, and the cluster continues without that peer; run syncpay-audit verify on its data \
+        directory
         """,
         metadata: ["peer": "\(name(peer))", "index": "\(index.rawValue)"])
     case .contradictionOver(let peer):
       logger.notice(
-        "a peer's log no longer contradicts this node's", metadata: ["peer": "\(name(peer))"])
+        "a peer's log no longer conflicts with this node's", metadata: ["peer": "\(name(peer))"])
     case .ledgerDiffers(let peer, let index):
       logger.error(
         "a peer's ledger differs from this node's",

@@ -280,7 +280,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       }
       return
     case .replica(.ledgerElsewhere(let peer)):
-      let text = "\(names.name(of: peer)) has a ledger"
+      let text = "\(names.name(of: peer)) already has a ledger"
       HostThread.detached { [directory] in DirectoryMark.ledgerElsewhere.write(text, in: directory)
       }
     case .cosigning(.contradicted): counters.equivocations.add(1, ordering: .relaxed)

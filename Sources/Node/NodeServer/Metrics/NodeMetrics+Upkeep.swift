@@ -33,7 +33,7 @@ extension NodeMetrics {
     },
     NodeMetric(
       .counter, "damage_found_total",
-      "Damaged or missing files that were found, whether repaired or not",
+      "Corrupted or missing files that were found, whether repaired or not",
       by: [
         Metric.Label(
           "part", "log, results, ids, snapshot", atMost: NodeCounters.Part.allCases.count)
@@ -41,24 +41,27 @@ extension NodeMetrics {
     ) { $0.counters.damages.all.sorted { $0.key < $1.key }.map { Sample($1, labels: [$0]) } },
     NodeMetric(
       .gauge, "damage_last_timestamp_seconds", unit: "seconds",
-      "When a damaged or missing file was last found, also before this start; 0 if never"
+      "When a corrupted or missing file was last found, also before this start; 0 if never"
     ) { [Sample($0.counters.lastDamage?.seconds ?? 0)] },
     NodeMetric(
-      .gauge, "results_lost_files", "Files of results that cannot be read, and are not restored yet"
+      .gauge, "results_lost_files",
+      "Files in results/ that cannot be read, and are not restored yet"
     ) {
       [Sample($0.lostResultsCount)]
     },
     NodeMetric(
-      .gauge, "id_filter_used_ratio", "Ids in the filter, as a share of those that it has room for"
+      .gauge, "id_filter_used_ratio",
+      "How full the filter of transaction ids is, as a fraction of its capacity"
     ) {
       $0.idFilter.map { [Sample(Double($0.count) / Double(max($0.capacity, 1)))] } ?? []
     },
     NodeMetric(
       .gauge, "id_filter_full_seconds", unit: "seconds",
-      "Time until the filter of ids is full, at the rate of the last week"
+      "Time until the filter of transaction ids is full, at the rate of the last week"
     ) { $0.idFilter.map { [Sample($0.secondsLeft)] } ?? [] },
     NodeMetric(
-      .gauge, "id_filter_needed_ratio", "Share of the recent ids that do not ascend with time"
+      .gauge, "id_filter_needed_ratio",
+      "Fraction of recent transaction ids that are not ordered by time"
     ) {
       $0.idFilter.map { [Sample(Double($0.unorderedPercent) / 100)] } ?? []
     },
@@ -69,7 +72,7 @@ extension NodeMetrics {
       $0.index.map { [Sample($0.byteCount)] } ?? []
     },
     NodeMetric(
-      .gauge, "index_stopped", "Whether a failure or a full disk keeps the index from going on"
+      .gauge, "index_stopped", "Whether indexing has stalled because of a failure or a full disk"
     ) {
       $0.index.map { [Sample($0.isStopped ? 1 : 0)] } ?? []
     },
@@ -107,7 +110,8 @@ extension NodeMetrics {
       [Sample($0.identity.mayFound ? 1 : 0)]
     },
     NodeMetric(
-      .gauge, "clock_tolerance_seconds", unit: "seconds", "The cluster's rule for the error bound"
+      .gauge, "clock_tolerance_seconds", unit: "seconds",
+      "The largest clock error bound that the cluster's rule allows"
     ) { [Sample(Double($0.node.policy[.clockToleranceMicroseconds]) / 1e6)] },
   ]
 }

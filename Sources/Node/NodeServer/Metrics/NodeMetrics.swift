@@ -93,7 +93,7 @@ package enum NodeMetrics {
 
   private static let identity = [
     NodeMetric(
-      .gauge, "build_info", "The release that runs; always 1",
+      .gauge, "build_info", "The running release; always 1",
       by: [Metric.Label("version", "one release", atMost: 1)]
     ) { _ in [Sample(1, labels: [Release.version])] },
     NodeMetric(
@@ -107,7 +107,7 @@ package enum NodeMetrics {
 
   private static let requests = [
     NodeMetric(
-      .counter, "http_requests_total", "Answered requests of the HTTP API",
+      .counter, "http_requests_total", "Completed requests of the HTTP API",
       by: [
         Metric.Label(
           "route", "the paths of the API, and none", atMost: EndpointTable.paths.count + 1),
@@ -121,7 +121,7 @@ package enum NodeMetrics {
     },
     NodeMetric(
       .histogram, "http_request_duration_seconds", unit: "seconds",
-      "From a request's header to the end of its answer",
+      "Time from a request's header to the end of its response",
       by: [
         Metric.Label(
           "route", "the paths of the API, and none", atMost: EndpointTable.paths.count + 1)
@@ -173,17 +173,17 @@ package enum NodeMetrics {
     ) { counted($0.counters.refusals.all) },
     NodeMetric(
       .counter, "idempotent_replays_total",
-      "Operations that were answered with the answer to an earlier one"
+      "Retried operations that got the response of their first request"
     ) { [Sample($0.counters.outcomes.all["duplicate"] ?? 0)] },
     NodeMetric(
       .histogram, "ack_duration_seconds", unit: "seconds",
-      "From the arrival of an operation of any type, or of a part of a list, to its outcome",
+      "Time from the arrival of an operation, or of a part of a batch request, to its outcome",
       by: [Metric.Label("role", "role of the node: leader, follower", atMost: 2)]
     ) { scrape in
       [("leader", scrape.counters.leaderSeconds), ("follower", scrape.counters.followerSeconds)]
         .map { Sample(.distribution($1.distribution), labels: [$0]) }
     },
-    NodeMetric(.gauge, "in_flight", "Payments that wait on this node for their outcome") {
+    NodeMetric(.gauge, "in_flight", "Payments that are waiting on this node for their outcome") {
       [Sample($0.node.pendingCount)]
     },
     NodeMetric(
@@ -200,12 +200,15 @@ package enum NodeMetrics {
     },
     NodeMetric(
       .gauge, "ledger_open_results_bytes", unit: "bytes",
-      "Memory of the entries in the segment that is still open"
+      "Memory used by the entries of the unsealed segment"
     ) { $0.ledger.map { [Sample($0.openResultsByteCount)] } ?? [] },
     NodeMetric(.gauge, "feed_readers", "Requests to the feed in progress, with their streams") {
       [Sample($0.counters.feedReaderCount.load(ordering: .relaxed))]
     },
-    NodeMetric(.counter, "feed_slow_readers_total", "Streams that were ended for a slow reader") {
+    NodeMetric(
+      .counter, "feed_slow_readers_total",
+      "Event streams that were closed because the client read too slowly"
+    ) {
       [Sample($0.counters.slowReaderCount.load(ordering: .relaxed))]
     },
     NodeMetric(
@@ -234,7 +237,8 @@ package enum NodeMetrics {
       }
     },
     NodeMetric(
-      .counter, "ledger_operations_total", "Logged operations that the ledger has decided",
+      .counter, "ledger_operations_total",
+      "Recorded operations that the ledger has applied or rejected",
       by: [
         Metric.Label("type", "the types of operations", atMost: EventKind.operationTypes.count),
         Metric.Label("outcome", "the ledger's codes", atMost: OutcomeCode.allCases.count),
@@ -251,7 +255,7 @@ package enum NodeMetrics {
   ]
 
   private static let raft = [
-    NodeMetric(.gauge, "raft_is_leader", "Whether this node leads") {
+    NodeMetric(.gauge, "raft_is_leader", "Whether this node is the leader") {
       [Sample($0.node.role == .leader ? 1 : 0)]
     },
     NodeMetric(.gauge, "raft_has_leader", "Whether this node knows a leader") {
@@ -261,7 +265,9 @@ package enum NodeMetrics {
     NodeMetric(
       .counter, "raft_leader_changes_total", "Changes of the leader that this node has observed"
     ) { [Sample($0.counters.leaderChanges.load(ordering: .relaxed))] },
-    NodeMetric(.gauge, "raft_commit_index", "The last batch known to be on a majority") {
+    NodeMetric(
+      .gauge, "raft_commit_index", "The index of the last batch that is known to be committed"
+    ) {
       [Sample($0.node.commit.rawValue)]
     },
     NodeMetric(.gauge, "raft_applied_index", "The last batch applied to the ledger") {
@@ -277,7 +283,7 @@ package enum NodeMetrics {
           labels: [scrape.identity.name(of: progress.id)])
       }
     },
-    NodeMetric(.gauge, "peer_up", "Whether a peer answers", by: [peer]) { scrape in
+    NodeMetric(.gauge, "peer_up", "Whether a peer responds", by: [peer]) { scrape in
       scrape.node.peers.filter { scrape.isPeer($0.id) }.map {
         Sample($0.health == .healthy ? 1 : 0, labels: [scrape.identity.name(of: $0.id)])
       }
@@ -305,7 +311,7 @@ package enum NodeMetrics {
       }.sorted { $0.labels.lexicographicallyPrecedes($1.labels) }
     },
     NodeMetric(
-      .counter, "raft_faults_total", "Messages that no correct peer sends",
+      .counter, "raft_faults_total", "Protocol violations by peers",
       by: [Metric.Label("kind", "five kinds", atMost: 5)]
     ) { scrape in
       let faults = scrape.node.faults
@@ -329,11 +335,11 @@ package enum NodeMetrics {
     ) { [Sample(.distribution($0.counters.syncSeconds.distribution))] },
     NodeMetric(
       .histogram, "log_append_duration_seconds", unit: "seconds",
-      "Groups of storage work, written and flushed"
+      "Time to write and flush each group of log writes"
     ) { [Sample(.distribution($0.counters.storageSeconds.distribution))] },
     NodeMetric(
       .histogram, "event_loop_turn_duration_seconds", unit: "seconds",
-      "Turns of the node's event loop; a heartbeat waits at most for one"
+      "Duration of the turns of the node's event loop; a heartbeat waits for at most one turn"
     ) { [Sample(.distribution($0.counters.loopTurns.seconds.distribution))] },
     NodeMetric(
       .gauge, "event_loop_longest_turn_seconds", unit: "seconds",
@@ -368,7 +374,7 @@ package enum NodeMetrics {
       .gauge, "scrub_last_success_timestamp_seconds", unit: "seconds",
       "End of the last complete check of the log; absent before the first"
     ) { $0.scrub.lastPassNanoseconds.map { [Sample(seconds($0))] } ?? [] },
-    NodeMetric(.gauge, "scrub_damaged_segments", "Segments that are damaged and not repaired") {
+    NodeMetric(.gauge, "scrub_damaged_segments", "Segments that are corrupted and not repaired") {
       [Sample($0.scrub.damaged.count)]
     },
   ]
@@ -385,7 +391,7 @@ package enum NodeMetrics {
       [Sample($0.counters.checkpointSigners.load(ordering: .relaxed))]
     },
     NodeMetric(
-      .counter, "equivocations_total", "Checkpoints of peers that contradict this node's log"
+      .counter, "equivocations_total", "Checkpoints of peers that conflict with this node's log"
     ) { [Sample($0.counters.equivocations.load(ordering: .relaxed))] },
   ]
 
@@ -399,7 +405,7 @@ package enum NodeMetrics {
     ) { [Sample(seconds($0.clock.correctionNanoseconds))] },
     NodeMetric(
       .gauge, "clock_void_after_seconds", unit: "seconds",
-      "Time until the clock is unsynchronized without a new answer; 0 if it is"
+      "Time until the clock becomes unsynchronized if no source responds; 0 if it already is"
     ) { [Sample(seconds($0.node.clock.voidAfterNanoseconds ?? 0))] },
     NodeMetric(
       .gauge, "clock_state", "1 for the clock's state, 0 for the others",
@@ -426,8 +432,9 @@ package enum NodeMetrics {
         return source.offsetNanoseconds.map { Sample(seconds($0), labels: [name]) }
       }
     },
-    NodeMetric(.gauge, "clock_falsetickers", "Sources that the majority of the sources contradicts")
-    {
+    NodeMetric(
+      .gauge, "clock_falsetickers", "Time sources that disagree with the majority of the sources"
+    ) {
       [
         Sample(
           $0.node.clock.sources.count { source in
@@ -436,7 +443,7 @@ package enum NodeMetrics {
       ]
     },
     NodeMetric(
-      .counter, "stamps_refused_total", "Events of a peer whose stamps were too far ahead",
+      .counter, "stamps_refused_total", "Events of a peer whose timestamps were too far ahead",
       by: [peer]
     ) { scrape in
       scrape.node.stampRefusals.sorted { $0.key < $1.key }.map {

@@ -86,8 +86,7 @@ enum HostNames {
   }
 }
 
-/// Gives a connection's bootstrap addresses that are resolved already. It tries them as RFC 8305
-/// describes.
+/// A resolver that hands known addresses to SwiftNIO, which tries them as RFC 8305 describes.
 struct ResolvedAddresses: Resolver, Sendable {
   let addresses: [SocketAddress]
   let loop: any EventLoop

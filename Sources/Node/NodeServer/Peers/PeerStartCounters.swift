@@ -72,7 +72,7 @@ final class PeerStartCounters: Sendable {
           entry.greeting.node.rawValue == number
         else {
           logger.warning(
-            "a line of the file of peers' starts cannot be read and is left out",
+            "a line in the file of the peers' start counters cannot be read, and is ignored",
             metadata: ["file": "\(path)"])
           continue
         }
@@ -122,7 +122,7 @@ final class PeerStartCounters: Sendable {
       guard case .active = state else { return }
       do throws(FileError) { try Self.write(text, file.directory) } catch {
         file.logger.warning(
-          "the peers' starts could not be written", metadata: ["reason": "\(error)"])
+          "the peers' start counters could not be written", metadata: ["reason": "\(error)"])
       }
     }
   }

@@ -225,9 +225,9 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     let promise = loop.makePromise(of: Void.self)
     closed = promise
     listener?.close(promise: nil)
-    for connection in Array(connections.values) { connection.fail("this node stops") }
+    for connection in Array(connections.values) { connection.fail("this node is stopping") }
     for connection in Array(accepted.values) + dials.values.compactMap(\.connection) {
-      connection.fail("this node stops")
+      connection.fail("this node is stopping")
     }
     endClosing()
     return promise.futureResult
@@ -456,7 +456,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   func closed(_ connection: PeerConnection, peer: NodeID?, reason: String) {
     accepted.removeValue(forKey: ObjectIdentifier(connection))
     guard let peer else {
-      logger.debug("a handshake ended", metadata: ["reason": "\(reason)"])
+      logger.debug("a handshake with a peer failed", metadata: ["reason": "\(reason)"])
       let dialled = dialledPeer(connection)
       if let failure = connection.tlsFailure {
         tlsFailures.note(

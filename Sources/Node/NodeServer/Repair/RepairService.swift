@@ -46,7 +46,7 @@ final class RepairService: @unchecked Sendable {
     if settings.isLogVouchedFor, !repair.isAlone { throw StartProblem.nothingToVouchFor }
     for stretch in repair.stretches {
       logger.error(
-        "a part of the log is damaged; it is fetched from the other nodes",
+        "a part of the log is corrupted; it is fetched from the other nodes",
         metadata: stretch.metadata)
     }
     let transport = PeerTransport(
@@ -135,14 +135,14 @@ final class RepairService: @unchecked Sendable {
     let directory = settings.dataDirectory
     let sentence =
       repair.isGivenUp
-      ? "as the operator requested, the log continues without this damaged batch and all later"
-        + " batches: payments that were acknowledged in them are gone from the ledger"
+      ? "as the operator requested, the log continues without this corrupted batch and all "
+        + "later batches: payments that were acknowledged in them are gone from the ledger"
       : !repair.isAlone
-        ? "the log's end was damaged, and no node knows that it was committed: it was cut, like an"
-          + " interrupted write"
-        : "the log's end was damaged, and nothing shows that it was acknowledged: it was cut,"
-          + " like an interrupted write. This node is alone: payments that it answered in its"
-          + " last second may be among the removed ones"
+        ? "the log's end was corrupted, and no node knows that it was committed: it was "
+          + "truncated, like an interrupted write"
+        : "the log's end was corrupted, and nothing shows that it was acknowledged: it was "
+          + "truncated, like an interrupted write. This node is alone: payments that it "
+          + "acknowledged in its last second may be among the removed ones"
     logger.warning(
       "\(sentence)",
       metadata: [
@@ -157,8 +157,11 @@ final class RepairService: @unchecked Sendable {
     let isAlone = waiting.connected.isEmpty
     logger.warning(
       isAlone
-        ? "the log is damaged, and no other node is connected: start one or correct cluster.members"
-        : "the log is damaged; the other nodes have not sent the missing batches yet",
+        ? """
+        the log is corrupted, and no other node is connected: start one or correct \
+        cluster.members
+        """
+        : "the log is corrupted; the other nodes have not sent the missing batches yet",
       metadata: [
         "batch": "\(waiting.index.rawValue)",
         "connected": "\(waiting.connected.map(\.rawValue))",

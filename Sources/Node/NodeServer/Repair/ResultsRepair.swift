@@ -74,7 +74,7 @@ final class ResultsRepair: ResultsRestorer {
       return ResultsReplay.discard(directory, in: PosixFileSystem())
     }
     logger.warning(
-      "files of results are missing; they are restored while the node serves",
+      "files in results/ are missing; they are restored in the background",
       metadata: name(first).merging(["count": "\(missing.count)"]) { $1 })
     counters.foundDamage(in: .results)
     state.withLock { state in

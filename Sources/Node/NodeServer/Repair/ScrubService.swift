@@ -156,12 +156,12 @@ final class ScrubService: @unchecked Sendable {
     case .damaged(let stretch):
       counters.foundDamage(in: .log)
       logger.error(
-        "a part of a sealed segment is damaged", metadata: stretch.metadata)
+        "a part of a sealed segment is corrupted", metadata: stretch.metadata)
     case .repaired(let segment):
       logger.notice("a sealed segment is repaired", metadata: ["segment": "\(segment)"])
     case .noCopy(let index, let segment):
       logger.error(
-        "no connected node has an intact copy of a damaged batch; they are asked again",
+        "no connected node has an intact copy of a corrupted batch; retrying",
         metadata: ["segment": "\(segment)", "batch": "\(index.rawValue)"])
     case .failed(let error):
       logger.error(

@@ -84,24 +84,25 @@ extension SettingKey {
       + " cluster.members.")
   static let peerCertificate = SettingKey(
     "peer.certificate", .text(default: ""),
-    "File with this node's certificate for connections with the other nodes, in PEM form. With it,"
-      + " the nodes use TLS 1.3 and demand certificates of each other. Empty: no TLS.")
+    "File with this node's certificate for connections with the other nodes, in PEM "
+      + "format. With it, the nodes use TLS 1.3 and require certificates of each other. Empty: "
+      + "no TLS.")
   static let peerKey = SettingKey(
     "peer.key", .text(default: ""),
-    "File with the private key of peer.certificate, in PEM form.")
+    "File with the private key of peer.certificate, in PEM format.")
   static let peerAuthorities = SettingKey(
     "peer.ca", .text(default: ""),
-    "File with the certificates of the authorities that issue the nodes' certificates, in PEM form."
-      + " Use an authority that issues nothing else.")
+    "File with the certificates of the CAs that issue the nodes' certificates, in PEM "
+      + "format. Use a CA that issues nothing else.")
   static let peerInsecure = SettingKey(
     "peer.insecure", .boolean(default: false),
-    "Whether connections between nodes without TLS are allowed. Without peer.certificate a node"
-      + " needs it, unless its peer listener is on a loopback address. With peer.certificate both"
-      + " kinds are allowed, while a running cluster is changed to TLS.")
+    "Whether connections between nodes without TLS are allowed. Without peer.certificate a "
+      + "node needs it, unless its peer listener is on a loopback address. With "
+      + "peer.certificate both kinds are allowed, so that a running cluster can migrate to TLS.")
   static let certificateDays = SettingKey(
     "peer.unsynchronized_days", .integer(default: 7, 0...3650),
-    "While this node's clock is unsynchronized, peers' certificates are accepted that are valid"
-      + " within so many days before or after its time.")
+    "While this node's clock is unsynchronized, it accepts peers' certificates that are "
+      + "valid within this many days of its time.")
   static let httpHost = SettingKey(
     "http.host", .text(default: "127.0.0.1"),
     "Address that the HTTP listener binds.")
@@ -112,20 +113,20 @@ extension SettingKey {
       + " entry in cluster.members.")
   static let httpCertificate = SettingKey(
     "http.certificate", .text(default: ""),
-    "File with the certificate of the HTTP listener, then those of its intermediate authorities, in"
-      + " PEM form. With it, clients must use HTTPS with TLS 1.3. Empty: plain HTTP.")
+    "File with the certificate of the HTTP listener, then those of its intermediate CAs, "
+      + "in PEM format. With it, clients must use HTTPS with TLS 1.3. Empty: plain HTTP.")
   static let httpKey = SettingKey(
-    "http.key", .text(default: ""), "File with the private key of http.certificate, in PEM form.")
+    "http.key", .text(default: ""), "File with the private key of http.certificate, in PEM format.")
   static let httpClientAuthorities = SettingKey(
     "http.client_ca", .text(default: ""),
-    "File with the certificates of the authorities that issue the clients' certificates, in PEM"
-      + " form. With it, clients must present a certificate; load balancers and monitors need none."
-      + " Needs http.certificate. Empty: clients need no certificate.")
+    "File with the certificates of the CAs that issue the clients' certificates, in PEM "
+      + "format. With it, clients must present a certificate; load balancers and monitors need "
+      + "none. Needs http.certificate. Empty: clients need no certificate.")
   static let httpAuthentication = SettingKey(
     "http.authentication", .text(default: "off"),
-    "Whether clients must prove for whom they act, with an API key or a client certificate: off,"
-      + " optional (requests with credentials are checked, the others are served as with off) or"
-      + " required. What each principal may do stands in the log: syncpay access.")
+    "Whether clients must authenticate with an API key or a client certificate: off, "
+      + "optional (requests with credentials are checked, the others are served as with off) "
+      + "or required. What each principal may do is set with syncpay access.")
   static let httpTokenKeys = SettingKey(
     "http.jwt_keys", .text(default: ""),
     "File with the public keys of an identity provider (JWK Set, RFC 7517). With it, clients may"
@@ -140,7 +141,7 @@ extension SettingKey {
       + " accepts tokens that were made for other services.")
   static let httpInsecure = SettingKey(
     "http.insecure", .boolean(default: false),
-    "Whether plain HTTP is served in addition to HTTPS, while clients are changed.")
+    "Whether plain HTTP is served in addition to HTTPS, while clients migrate to HTTPS.")
   static let httpPort = SettingKey(
     "http.port", .integer(default: 5000, 1...65_535),
     "Port of the HTTP listener.")
@@ -156,23 +157,23 @@ extension SettingKey {
     "Maximum number of payments in one request to POST /v1/payments.")
   static let httpBatchBytesMax = SettingKey(
     "http.batch_bytes_max", .integer(default: 4_194_304, 1024...16_777_216),
-    "Maximum size of the body of such a request, bytes.")
+    "Maximum size of the body of a batch request, in bytes.")
   static let httpBatchRequestsMax = SettingKey(
     "http.batch_requests_max", .integer(default: 32, 1...4096),
-    "Maximum number of such requests with more than http.body_bytes_max at a time on each listener,"
-      + " because each is kept in memory. More get 503 with Retry-After.")
+    "Maximum number of concurrent batch requests larger than http.body_bytes_max on each "
+      + "listener, because each is kept in memory. Further ones get 503 with Retry-After.")
   static let httpConsole = SettingKey(
     "http.console", .boolean(default: true), "Whether the node serves the console at /console.")
   static let httpHostNames = SettingKey(
     "http.host_names", .list(default: []),
-    "Further names under which browsers may use this node without a key and without TLS. IP"
-      + " addresses, localhost, http.host and http.advertise need no entry.")
+    "Additional host names under which browsers may use this node without a key and "
+      + "without TLS. IP addresses, localhost, http.host and http.advertise need no entry.")
   static let searchEnabled = SettingKey(
     "search.enabled", .boolean(default: true),
-    "Whether the node indexes operations for searches. A change makes the index again.")
+    "Whether the node indexes operations for searches. Changing it rebuilds the index.")
   static let searchMetadataKeys = SettingKey(
     "search.metadata_keys", .list(default: []),
-    "The keys of metadata that can be searched. None: all keys. A change makes the index again.")
+    "The keys of metadata that can be searched. None: all keys. Changing it rebuilds the index.")
   static let httpFeedReadersMax = SettingKey(
     "http.feed_readers_max", .integer(default: 256, 0...8192),
     "Maximum number of requests to GET /v1/events at a time, with their streams. More get"
@@ -197,8 +198,8 @@ extension SettingKey {
       + " IDR=20000000000,BTC=100.")
   static let pendingMax = SettingKey(
     "payment.pending_max", .integer(default: 20_000, 1...1_000_000),
-    "Maximum number of requests whose payments wait for their outcome. Further ones get"
-      + " 503. With requests for many payments, at most 65536 payments wait.")
+    "Maximum number of requests whose payments wait for their outcome. Further ones get "
+      + "503. With batch requests, at most 65536 payments wait.")
   static let answerMilliseconds = SettingKey(
     "payment.answer_milliseconds", .integer(default: 5000, 100...60_000),
     "A payment whose outcome is not known after this time gets 503: it is in doubt, look it"
@@ -212,15 +213,18 @@ extension SettingKey {
       + " elected.")
   static let electionMin = SettingKey(
     "raft.election_milliseconds_min", .integer(default: 300, 30...60_000),
-    "Shortest silence of a leader that starts an election. More than two heartbeats.")
+    "Minimum time without a message from the leader before an election starts. It must be "
+      + "more than two heartbeats.")
   static let electionMax = SettingKey(
     "raft.election_milliseconds_max", .integer(default: 600, 40...120_000),
-    "Longest such silence. Each timeout is a new random value between the two.")
+    "Maximum time without a message from the leader before an election starts. Each "
+      + "timeout is chosen at random between the minimum and this.")
   static let lease = SettingKey(
     "raft.lease_milliseconds", .integer(default: 0, 0...60_000),
-    "How long after a round of heartbeats a leader confirms reads without asking a majority. 0: it"
-      + " always asks. Less than raft.election_milliseconds_min. It needs a majority that sets it."
-      + " HAZARD: see Leases in Configuration.md.")
+    "How long after a round of heartbeats a leader serves reads without contacting a "
+      + "majority. With 0, it always contacts one. It must be less than "
+      + "raft.election_milliseconds_min, and a majority must set it. Read Leases in "
+      + "Configuration.md first.")
   static let batchEvents = SettingKey(
     "batch.events_max", .integer(default: 8192, 1...65_536),
     "Maximum number of events in one batch.")
@@ -233,15 +237,15 @@ extension SettingKey {
       + " larger batches.")
   static let batchWait: SettingKey = SettingKey(
     "batch.wait_milliseconds", .integer(default: 0, 0...50),
-    "How long a leader waits for more payments before it writes a small batch. Fuller batches"
-      + " need less disk space, and each response takes up to so much longer.")
+    "How long a leader waits for more payments before it writes a small batch. Fuller "
+      + "batches need less disk space, and each response takes up to this much longer.")
   static let batchInlineBytes = SettingKey(
     "batch.inline_bytes_max", .integer(default: 16_384, 0...1_048_576),
     "Batches with records of at most this size, in bytes, are built and applied on the node's event"
       + " loop. That is faster for them; larger ones would delay heartbeats.")
   static let segmentBytes = SettingKey(
     "segment.bytes_max", .integer(default: 67_108_864, 65_536...1_073_741_824),
-    "A segment is closed before the batch that would make it longer.")
+    "Maximum size of a segment, in bytes. A batch that would exceed it starts a new segment.")
   static let compressionLevel = SettingKey(
     "segment.compression_level", .integer(default: 0, 0...12),
     "LZ4 compression level of new batches: 0 is fast, 3 to 12 are high compression.")
@@ -251,8 +255,8 @@ extension SettingKey {
       + " further behind, batches are read from the disk.")
   static let heldPayments = SettingKey(
     "ledger.payments_in_memory", .integer(default: 2_097_152, 1000...1_000_000_000),
-    "Number of the newest payments that are recognized without reading a file, about 50 bytes"
-      + " each. Payments of the segment that is not sealed yet stay in memory too.")
+    "Number of the newest payments whose ids are kept in memory to detect retries, about "
+      + "50 bytes each. Payments of the unsealed segment stay in memory too.")
   static let idFilterBytes = SettingKey(
     "ledger.id_filter_bytes", .integer(default: 0, 0...1_099_511_627_776),
     "Maximum memory for recognizing transaction ids as new. 1.75 bytes per operation are enough."
@@ -273,17 +277,17 @@ extension SettingKey {
       + " Empty: they are not moved. Never share one between nodes.")
   static let scrubBytes = SettingKey(
     "scrub.bytes_per_second", .integer(default: 8_388_608, 0...1_073_741_824),
-    "Average rate at which sealed segments are read from the disk and checked. 0: only segments in"
-      + " which a reader found damage are checked.")
+    "Average rate at which sealed segments are read from the disk and checked. 0: only "
+      + "segments in which a reader found corruption are checked.")
   static let scrubPause = SettingKey(
     "scrub.pause_seconds", .integer(default: 3600, 1...31_536_000),
     "Pause between two checks of the whole log.")
   static let healthSuspect = SettingKey(
     "health.suspect_milliseconds", .integer(default: 2500, 100...600_000),
-    "A peer that is silent for longer is suspect.")
+    "A peer that is silent for longer than this is reported as suspect.")
   static let healthDown = SettingKey(
     "health.down_milliseconds", .integer(default: 5000, 200...600_000),
-    "A peer that is silent for longer is down.")
+    "A peer that is silent for longer than this is reported as down.")
   static let evidenceWitnesses = SettingKey(
     "evidence.witnesses", .list(default: []),
     "Outside witnesses (C2SP tlog-witness) as URL#KEY, at most 8. The node submits its checkpoints"
@@ -353,7 +357,7 @@ extension SettingKey {
     "Lowest level that is logged: trace, debug, info, notice, warning, error, critical."
       + " SIGHUP reads it again.")
   static let logFormat = SettingKey(
-    "log.format", .text(default: "text"), "Form of the log's lines: text or json.")
+    "log.format", .text(default: "text"), "Format of the log output: text or json.")
 
   /// Every setting, in the order of the documentation.
   package static let all: [SettingKey] = [

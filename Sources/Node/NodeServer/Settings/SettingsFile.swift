@@ -48,7 +48,7 @@ struct SettingsFile {
       let name = prefix + key.text(in: bytes.span.bytes)
       let position = key.range.lowerBound - 1
       guard seen.insert(name).inserted, values[name] == nil else {
-        throw problem(at: position, "\(name) is given twice")
+        throw problem(at: position, "\(name) is specified twice")
       }
       let start = scanner.offset
       let value = try value()

@@ -214,8 +214,8 @@ package struct SettingsLoader: Sendable {
     }
     guard settings[.lease] < settings[.electionMin] else {
       throw .contradiction(
-        "raft.lease_milliseconds must be less than raft.election_milliseconds_min: a lease that"
-          + " outlives an election lets a deposed leader answer")
+        "raft.lease_milliseconds must be less than raft.election_milliseconds_min: a lease "
+          + "that outlives an election lets a deposed leader serve stale reads")
     }
     guard !settings.isJoining || settings.members.count > 1 else {
       throw .contradiction(
@@ -231,8 +231,8 @@ package struct SettingsLoader: Sendable {
     // The first rules can be set only by somebody who needs none.
     guard settings.authentication == .off || settings.adminSocket != nil else {
       throw .contradiction(
-        "http.authentication needs admin.socket: only there the first principal can"
-          + " receive its rules")
+        "http.authentication needs admin.socket, because the first principal can only get "
+          + "its rules through that socket")
     }
     guard settings.authentication != .off || settings.tokens == nil else {
       throw .contradiction("http.jwt_keys needs http.authentication")

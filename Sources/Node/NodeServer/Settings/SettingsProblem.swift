@@ -40,8 +40,8 @@ package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible
     case .outOfRange(let key, let value, let range):
       "\(key) is \(value); it must be \(range.lowerBound) to \(range.upperBound)"
     case .replaced(let key, let value, let program):
-      "\(key) is \(value), but syncpayd has no wrong clock for tests. Set it to 0 or remove it, and"
-        + " run \(program)=\(value) instead (tools/build.sh syncpayd-wrong-clock)"
+      "\(key) is \(value), but syncpayd cannot simulate a wrong clock. Set it to 0 or "
+        + "remove it, and run \(program)=\(value) instead (tools/build.sh syncpayd-wrong-clock)"
     case .missing(let key): "\(key) must be set"
     case .malformedMember(let text): "cluster.members: \"\(text)\" is not id=host:port"
     case .malformedKey(let text):

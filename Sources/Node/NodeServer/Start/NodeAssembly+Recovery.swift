@@ -33,7 +33,10 @@ extension NodeAssembly {
         logger.error(
           isAlone
             ? "the system clock is before 1970 or after 2106: set it; the node waits for that"
-            : "the system clock is before 1970 or after 2106; the node uses the nearer one: set it"
+            : """
+            the system clock is before 1970 or after 2106: set it; meanwhile the node \
+            uses the nearer of these limits
+            """
         )
       }
       guard isAlone else { return }
@@ -72,7 +75,7 @@ extension NodeAssembly {
       return recovery
     } catch let error as StartProblem {
       guard case .log(let damage) = error, damage.isRepairable else { throw error }
-      logger.error("the log is damaged", metadata: ["error": "\(damage.sentence)"])
+      logger.error("the log is corrupted", metadata: ["error": "\(damage.sentence)"])
     }
     watch.progress.enter(.repairing)
     notice?.close(promise: nil)

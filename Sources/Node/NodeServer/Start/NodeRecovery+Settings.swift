@@ -45,8 +45,8 @@ extension NodeRecovery<PosixFileSystem> {
     if wasVouchedFor {
       logger.warning(
         """
-        the disk lost acknowledged entries; this node votes again because the operator declared \
-        its log complete
+        the disk lost acknowledged log entries; this node votes again because the operator \
+        declared its log complete
         """
       )
     }
@@ -61,8 +61,8 @@ extension NodeRecovery<PosixFileSystem> {
     if isAbstaining {
       logger.warning(
         """
-        the disk lost acknowledged entries; until this node holds an entry of a later leader, it \
-        does not vote, or only for nodes with newer logs
+        the disk lost acknowledged log entries; until this node holds an entry of a later leader, \
+        it does not vote, or only for nodes with newer logs
         """
       )
     }
@@ -81,8 +81,11 @@ extension NodeRecovery<PosixFileSystem> {
     for cut in report.cuts {
       logger.warning(
         cut.kind == .footer
-          ? "a segment's index was damaged or incomplete; it is written again. No payment is lost"
-          : "torn bytes at the end of the log were cut",
+          ? """
+          a segment's index was corrupted or incomplete; it is written again. No \
+          payment is lost
+          """
+          : "an incomplete write at the end of the log was truncated",
         metadata: [
           "segment": "\(cut.segment)", "offset": "\(cut.offset)", "bytes": "\(cut.byteCount)",
         ])
@@ -104,7 +107,7 @@ extension StartWatch {
       progress.rebuiltIDs(done.rawValue + 1 - first, of: last + 1 - first)
       if done < events.lowerBound {
         logger.error(
-          "a file of old transaction ids is missing or damaged; it is made again",
+          "a file of old transaction ids is missing or corrupted; it is rebuilt",
           metadata: metadata)
         counters.foundDamage(in: .ids)
       } else if done == events.upperBound {

@@ -12,7 +12,7 @@ final class StartProgress: ReplayMonitor, Sendable {
   enum Stage: String {
     case loading = "loading the ledger"
     case replaying = "reading the log"
-    case rebuildingIDs = "making a file of old ids again"
+    case rebuildingIDs = "rebuilding a file of old transaction ids"
     case repairing = "repairing the log"
   }
 

@@ -41,7 +41,7 @@ final class StartServer: @unchecked Sendable {
     }
   }
 
-  /// If the address cannot be bound, the node's own server reports that.
+  /// Starts to listen. If the address cannot be bound, the node's own server reports that.
   private func listen(_ http: HTTPServerConfiguration, _ tls: HTTPTLS?) {
     // A task that the loop has taken up for this turn runs even if it is cancelled.
     guard !isClosed, http.inheritedSocket == nil else { return }

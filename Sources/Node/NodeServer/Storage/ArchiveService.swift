@@ -22,7 +22,7 @@ final class ArchiveService: @unchecked Sendable {
   private static let stepCount = 4
 
   static let absence: Logger.Message =
-    "the archive is out of reach: mount it. Until then, segments are neither moved nor checked"
+    "the archive is not accessible: mount it. Until then, segments are neither moved nor checked"
 
   private let log: String
   private let loop: any EventLoop
@@ -68,7 +68,7 @@ final class ArchiveService: @unchecked Sendable {
       if isAbsent {
         logger.error(Self.absence)
       } else {
-        logger.notice("the archive is within reach again")
+        logger.notice("the archive is accessible again")
       }
     }
   }

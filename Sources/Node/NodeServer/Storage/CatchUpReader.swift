@@ -91,7 +91,8 @@ final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
     HostThread.giveWay()
     return reader.answer(request, ends: ends) { error in
       logger.error(
-        "cannot read the log for a damaged peer", metadata: ["error": "\(error.sentence)"])
+        "cannot read the log for a peer that is repairing its own",
+        metadata: ["error": "\(error.sentence)"])
       met(error)
     }
   }

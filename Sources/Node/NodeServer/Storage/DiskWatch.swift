@@ -79,9 +79,10 @@ final class DiskWatch: @unchecked Sendable {
     } else if !room.isExhausted, room.isShort, !before.isShort {
       logger.error("the disk is nearly full: payments are refused", metadata: metadata)
     } else if room.isShort {
-      logger.notice("the log is written again; payments are still refused", metadata: metadata)
+      logger.notice(
+        "writing to the log has resumed; payments are still refused", metadata: metadata)
     } else {
-      logger.notice("the disk has room again", metadata: metadata)
+      logger.notice("the disk has enough free space again", metadata: metadata)
     }
   }
 }

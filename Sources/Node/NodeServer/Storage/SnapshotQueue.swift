@@ -55,7 +55,7 @@ final class SnapshotQueue: @unchecked Sendable {
   func replace(_ damaged: SnapshotID) {
     guard !isHeld, !isStopping, schedule.damaged() else { return }
     logger.error(
-      "a ledger snapshot is damaged, and is replaced", metadata: ["snapshot": "\(damaged)"])
+      "a ledger snapshot is corrupted, and is replaced", metadata: ["snapshot": "\(damaged)"])
     pool.submit { [directory] _ in try? directory.remove(damaged) }
     begin()
   }

@@ -135,7 +135,7 @@ final class StateService: Sendable {
         let events: [EventSequence] = file.numbers.map { EventSequence($0) }
         guard file.folder != "ids" || check.hasIDs(from: events[0], through: events[1]),
           file.folder != "results" || check.hasResults(through: events[1])
-        else { throw StateError("\(name) is damaged or missing, and the node makes it again") }
+        else { throw StateError("\(name) is corrupted or missing, and the node rebuilds it") }
         try file.hash(contents.held[name] ?? PosixFileSystem().open("\(path)/\(file.path)", .read))
         known[name] = (file, seconds)
         return file

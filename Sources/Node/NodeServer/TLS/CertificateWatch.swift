@@ -87,7 +87,7 @@ final class CertificateWatch: @unchecked Sendable {
       } else if !watched.problem.isLogged {
         watched.problem.isLogged = true
         logger.error(
-          "the certificate files have changed and cannot be used; the last ones stay in use",
+          "the certificate files have changed and cannot be used; the previous ones stay in use",
           metadata: ["reason": "\(new)"])
       }
     }
@@ -97,7 +97,7 @@ final class CertificateWatch: @unchecked Sendable {
     if end < clock.seconds {
       if watched.warnedDays > 0 {
         logger.error(
-          "this node's certificate, or the authority that issued it, has expired: renew it",
+          "this node's certificate, or the CA that issued it, has expired: renew it",
           metadata: ["certificate": "\(path)"])
       }
       watched.warnedDays = 0
@@ -105,8 +105,8 @@ final class CertificateWatch: @unchecked Sendable {
       watched.warnedDays = limit
       logger.warning(
         """
-        this node's certificate, or the authority that issued it, expires soon: renew it (syncpay \
-        pki renew), or replace the authority
+        this node's certificate, or the CA that issued it, expires soon: renew it (syncpay pki \
+        renew), or replace the CA
         """,
         metadata: ["certificate": "\(path)", "days left": "\(days)"])
     }

@@ -182,8 +182,8 @@ struct TLSFailure: Hashable, Sendable {
       "ALERT_CERTIFICATE",
       "the peer refuses this node's certificate; the peer's log says why"
     ),
-    ("CERTIFICATE_REQUIRED", "the peer demands a certificate"),
-    ("ALERT_UNKNOWN_CA", "the peer does not trust the authority of this node's certificate"),
+    ("CERTIFICATE_REQUIRED", "the peer requires a certificate"),
+    ("ALERT_UNKNOWN_CA", "the peer does not trust the CA of this node's certificate"),
     ("HTTP_REQUEST", "an HTTP request arrived at the peer listener"),
     ("WRONG_VERSION_NUMBER", "the other side does not use TLS"),
     ("UNSUPPORTED_PROTOCOL", "the other side does not support TLS 1.3"),

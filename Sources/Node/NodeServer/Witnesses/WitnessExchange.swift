@@ -65,7 +65,9 @@ struct WitnessExchange: Sendable {
         else { throw Self.inconsistent }
         size = known
         if known > newSize {
-          throw Failure(result: .ahead, reason: "it knows \(known) events, this node \(newSize)")
+          throw Failure(
+            result: .ahead,
+            reason: "the witness knows \(known) events, and this node only \(newSize)")
         }
       case 422: throw Self.inconsistent
       case 400 where !hasTriedBoth, 403 where !hasTriedBoth:
@@ -76,18 +78,19 @@ struct WitnessExchange: Sendable {
         let words = answer.text.utf8.prefix(200).prefix { $0 >= 0x20 && $0 < 0x7f }
         throw Failure(
           result: answer.status < 500 ? .refused : .unreachable,
-          reason: "it answered \(answer.status) " + String(decoding: words, as: UTF8.self),
+          reason: "the witness responded with \(answer.status) "
+            + String(decoding: words, as: UTF8.self),
           retryAfter: answer.retryAfter)
       }
     }
-    throw Failure(result: .ahead, reason: "its size changed before each request")
+    throw Failure(result: .ahead, reason: "the witness's log size changed before each request")
   }
 
   private static var inconsistent: Failure {
     Failure(
       result: .inconsistent,
-      reason: "this log does not continue the one that it has cosigned: the history was changed,"
-        + " for example by a restore")
+      reason: "this log does not continue the one that the witness has cosigned: the history was "
+        + "changed, for example by a restore")
   }
 
   private func cosigned(
@@ -99,7 +102,7 @@ struct WitnessExchange: Sendable {
     var note = note
     if let signature { isPlain ? note.add(plain: signature) : note.add(signature) }
     guard WitnessedCheckpoints.hasCosigned(key, note) else {
-      throw Failure(result: .invalid, reason: "its answer has no valid cosignature of this key")
+      throw Failure(result: .invalid, reason: "its response has no valid cosignature of this key")
     }
     return note
   }
@@ -132,7 +135,7 @@ struct WitnessExchange: Sendable {
         return answer
       }
     } catch is NIOTooManyBytesError {
-      throw Failure(result: .invalid, reason: "its answer is too long")
+      throw Failure(result: .invalid, reason: "its response is too long")
     } catch {
       throw Failure(result: .unreachable, reason: String("\(error)".prefix(200)))
     }

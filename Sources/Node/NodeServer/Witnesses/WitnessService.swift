@@ -147,10 +147,12 @@ final class WitnessService: Sendable {
   ) {
     guard evidence.witnesses.note(result, of: place) != result else { return }
     guard result != .cosigned else {
-      return logger.notice("a witness cosigns", metadata: ["witness": "\(witness.key.name)"])
+      return logger.notice(
+        "a witness is cosigning checkpoints", metadata: ["witness": "\(witness.key.name)"])
     }
     logger.log(
-      level: result == .inconsistent ? .critical : .warning, "a witness does not cosign",
+      level: result == .inconsistent ? .critical : .warning,
+      "a witness is not cosigning checkpoints",
       metadata: ["witness": "\(witness.key.name)", "result": "\(result)", "reason": "\(reason)"])
   }
 }

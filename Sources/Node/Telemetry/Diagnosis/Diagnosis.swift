@@ -48,13 +48,13 @@ package struct Diagnosis {
       name = node.name
       if let reason = node.obstruction {
         warning(
-          .members, "it runs, but was not examined (\(reason))",
-          "Give --ca and a key with the role operate, or run the doctor at that node.")
+          .members, "the node is running, but could not be examined (\(reason))",
+          "Pass --ca and a key with the role operate, or run the doctor at that node.")
         continue
       }
       if let reason = node.silence {
-        let cure = node.isStarting ? "Wait for it." : "Start it, or replace it."
-        problem(.members, "it does not answer (\(reason))", cure)
+        let cure = node.isStarting ? "Wait until it has started." : "Start it, or replace it."
+        problem(.members, "it does not respond (\(reason))", cure)
         continue
       }
       examineState(node)
@@ -83,10 +83,12 @@ package struct Diagnosis {
   private mutating func examineState(_ node: ExaminedNode) {
     if let reason = node.refusal {
       problem(
-        .members, "it takes no payments: \(reason)", "See When something fails in the manual.")
+        .members, "it accepts no payments: \(reason)", "See Troubleshoot.md in the manual.")
     }
     if !node.remark.isEmpty {
-      problem(.members, node.remark, "Compare its directory with `syncpay members`.")
+      problem(
+        .members, node.remark,
+        "Compare its data directory with the one that `syncpay members` expects.")
     }
     for (labels, lag) in node.samples("raft_peer_match_lag") where lag > 1000 {
       warning(
@@ -94,7 +96,7 @@ package struct Diagnosis {
     }
     if node.metrics.isEmpty {
       warning(
-        .log, "its metrics cannot be read, so most checks were left out", "Check GET /metrics.")
+        .log, "its metrics cannot be read, so most checks were skipped", "Check GET /metrics.")
     }
     for name in ["raft_faults_total", "equivocations_total", "ledger_imbalance"]
     where node.samples(name).contains(where: { $0.value != 0 }) {
@@ -124,7 +126,7 @@ package struct Diagnosis {
       if free < max(2 * reserve, Self.freeByteCountMin) {
         problem(.disks, text, cure)
       } else if let left = node["disk_full_seconds"], left < 7 * Self.day {
-        warning(.disks, "\(text), for about \(Int(left / 3600)) hours", cure)
+        warning(.disks, "\(text), enough for about \(Int(left / 3600)) hours", cure)
       }
     }
     if node["archive_failures_total"] ?? 0 > 0 {
@@ -132,11 +134,14 @@ package struct Diagnosis {
         .disks, "segments could not be archived", "Check archive.directory; the log says why.")
     }
     if node["archive_out_of_reach"] == 1 {
-      problem(.disks, "its archive is out of reach", "Mount it: the node cannot start without it.")
+      problem(
+        .disks, "its archive directory is not accessible",
+        "Mount it: the node cannot start without it.")
     }
     if node["archive_directory_missing"] == 1 {
       warning(
-        .disks, "archive.after_days has no effect here", "Set archive.directory on this node.")
+        .disks, "archive.after_days has no effect on this node",
+        "Set archive.directory on this node.")
     }
     // The slowest hundredth of the flushes since the start.
     let buckets = node.samples("log_fsync_duration_seconds_bucket").compactMap { labels, count in
@@ -154,7 +159,7 @@ package struct Diagnosis {
   private mutating func examineDamage(_ node: ExaminedNode) {
     if let count = node["scrub_damaged_segments"], count > 0 {
       problem(
-        .log, "\(Int(count)) segments are damaged", "Keep the other nodes up; replace the disk.")
+        .log, "\(Int(count)) segments are corrupted", "Keep the other nodes up; replace the disk.")
     }
     if let count = node["results_lost_files"], count > 0 {
       problem(
@@ -163,7 +168,7 @@ package struct Diagnosis {
     }
     if let last = node["damage_last_timestamp_seconds"], last > 0, node.now - last < 7 * Self.day {
       warning(
-        .disks, "a file was damaged or missing \(Int(max(0, node.now - last) / 3600)) hours ago",
+        .disks, "a file was corrupted or missing \(Int(max(0, node.now - last) / 3600)) hours ago",
         "The node's log names it. Unless somebody removed it, replace the disk.")
     }
   }
@@ -171,11 +176,11 @@ package struct Diagnosis {
   private mutating func examineIndex(_ node: ExaminedNode) {
     guard let text = node.indexText else { return }
     if node["index_stopped"] == 1 {
-      warning(.index, "its index does not go on (\(text))", "The node's log says why.")
+      warning(.index, "its indexing has stalled (\(text))", "The node's log says why.")
     } else if node["index_lag_events"] ?? 0 > Self.indexLagCountMax {
       warning(
         .index, "searches and reads by date wait for its index (\(text))",
-        "Ask another node meanwhile. If the lag grows, give this one more cores.")
+        "Use another node meanwhile. If the lag grows, give this one more cores.")
     }
   }
 
@@ -186,13 +191,13 @@ package struct Diagnosis {
     warning(
       .ids,
       left > 0
-        ? "its filter of ids will be full within \(Int(left / Self.day) + 1) days"
-        : "its filter of ids is full, so new payments read ever more from the disk",
+        ? "its filter of transaction ids will be full within \(Int(left / Self.day) + 1) days"
+        : "its filter of transaction ids is full, so new payments need more and more disk reads",
       "End new ids with a UUIDv7 or a ULID, or raise ledger.id_filter_bytes.")
   }
 
   private mutating func examineLedgers(_ nodes: [ExaminedNode]) {
-    let cure = "Stop the clients, and see Two ledgers under When something fails in the manual."
+    let cure = "Stop the clients, and see Two ledgers in Troubleshoot.md."
     let ledgers = Dictionary(grouping: nodes) { $0.samples("ledger_info").first?.labels }.filter {
       $0.key != nil
     }
@@ -202,7 +207,8 @@ package struct Diagnosis {
       problem(.log, "the nodes have different ledgers: " + groups.joined(separator: "; "), cure)
     } else if leaders.count > 1 {
       problem(
-        .log, leaders.joined(separator: " and ") + " lead, each with a ledger of its own", cure)
+        .log, leaders.joined(separator: " and ") + " are each the leader of a separate ledger", cure
+      )
     }
     let founders = nodes.filter { $0["may_found"] == 1 && $0["raft_applied_index"] ?? 0 > 0 }
     if !founders.isEmpty {
@@ -237,14 +243,15 @@ package struct Diagnosis {
       ? local
       : node.timeServers.isEmpty
         ? "Run chrony on the host, with rtcsync, and check that it is synchronized."
-        : "`syncpay clock` shows why each time server counts or not."
+        : "`syncpay clock` shows why each time server is used or ignored."
     if status != "synchronized" {
-      warning(.clocks, "its clock is \(status)", servers)
+      let state: String = status == "holdover" ? "has lost its time sources" : "is \(status)"
+      warning(.clocks, "its clock \(state)", servers)
     } else if let bound = node["clock_bound_seconds"], let most = node["clock_tolerance_seconds"],
       most > 0, bound > most
     {
       warning(
-        .clocks, "its bound of \(Int(bound * 1000)) ms is above the tolerance",
+        .clocks, "its clock's error bound of \(Int(bound * 1000)) ms is above the tolerance",
         node.hasLocalTime || node.timeServers.isEmpty ? servers : "Use nearer time servers.")
     } else if reference != "external" {
       warning(.clocks, "no time server confirms its clock", servers)
@@ -252,13 +259,14 @@ package struct Diagnosis {
     if node.hasLocalTime, node.timeServers.count > 1 {
       warning(
         .clocks, "its other time servers can outvote the one on its host",
-        "If that one uses NTS, remove the others from the node's settings.")
+        "If the local server uses NTS, remove the others from the node's settings.")
     }
     let excess: Double =
       abs(node["clock_correction_seconds"] ?? 0) - (node["clock_bound_seconds"] ?? .infinity)
     if excess > 1 {
       warning(
-        .clocks, "its host's clock is wrong by at least \(Int(excess)) s", "Run chrony there.")
+        .clocks, "its host's clock is wrong by at least \(Int(excess)) s",
+        "Run chrony on that host.")
     }
   }
 
@@ -298,19 +306,20 @@ package struct Diagnosis {
       warning(.members, "the loss of one node stops the cluster", "Run three voters.")
     } else if voterCount.isMultiple(of: 2) {
       warning(
-        .members, "\(voterCount) voters bear no more failures than \(voterCount - 1)",
-        "Run an odd number.")
+        .members, "\(voterCount) voters tolerate no more failures than \(voterCount - 1)",
+        "Run an odd number of voters.")
     }
     let versions = Set(nodes.flatMap { $0.samples("build_info").map(\.labels) }).sorted()
     if versions.count > 1 {
       warning(
-        .versions, "the nodes have " + versions.joined(separator: " and "), "Finish the upgrade.")
+        .versions, "the nodes run different versions: " + versions.joined(separator: " and "),
+        "Finish the upgrade.")
     }
     if let rules = nodes.map(\.lenientRules).max(by: { $0.count < $1.count }), !rules.isEmpty {
       warning(
         .rules,
         "with " + rules.map { $0 + " = yes" }.joined(separator: " and ")
-          + ", a wrong name or currency can pay money that nobody had",
+          + ", a payment with a mistyped name or currency can create money",
         "Give the accounts that may be negative a floor, and run `syncpay policy strict`.")
     }
     let cure = "Run `syncpay backup --incremental` every hour."

@@ -39,7 +39,8 @@ package struct ExaminedNode: Sendable {
   /// The samples of the node's metrics, by their names with their labels.
   var metrics: [String: Double] = [:]
 
-  /// `metrics` are in the text format of Prometheus.
+  /// Creates a description of a node from its `metrics`, which are in the text format of
+  /// Prometheus.
   package init(_ name: String, silence: String? = nil, metrics text: String = "") {
     (self.name, self.silence) = (name, silence)
     for line in text.split(separator: "\n") where line.first != "#" {

@@ -217,4 +217,4 @@ class Verdict:
         signed = f"signed up to batch {newest['index']} by {', '.join(newest['signers'])}."
         if self.name == "intact":
             return f"Intact, {signed}"
-        return f"Consistent, {signed} The keys were found beside the log: give --policy."
+        return f"Consistent, {signed} The keys were found beside the log: pass --policy."

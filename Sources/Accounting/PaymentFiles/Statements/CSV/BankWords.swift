@@ -157,7 +157,7 @@ struct BankWords {
   }
 }
 
-/// The different words in one column of the entries.
+/// The distinct words in one column of the entries.
 struct ColumnWords {
   struct Word {
     let key: String

@@ -189,8 +189,8 @@ struct StatementCells {
     }
     throw FileFault(
       line: sorted[place].value,
-      "the date \(sorted[place].key.shown) is ambiguous, and no other decides:"
-        + " \(cures.joined(separator: ", and ")).")
+      "the date \(sorted[place].key.shown) is ambiguous, and no other date shows the order "
+        + "of day and month: \(cures.joined(separator: ", and ")).")
   }
 
   private mutating func day(_ text: [UInt8], line: Int) throws(FileFault) -> Day {
@@ -198,7 +198,9 @@ struct StatementCells {
     if let known = days[date] { return known }
     guard let day = WrittenDate.day(date, order ?? .dmy) else {
       throw FileFault(
-        line: line, "\(text.shown) is no date in the order of the others: write it like 2026-11-30."
+        line: line,
+        "\(text.shown) is not a date in the same format as the others: write it like "
+          + "2026-11-30."
       )
     }
     days[date] = day
@@ -216,7 +218,7 @@ struct StatementCells {
     if let currency, CurrencySymbols.isSymbol(text, of: currency) { return currency }
     guard Self.usualCurrencies[text] != nil || Currency(code: text.utf8, exponent: 0) != nil else {
       throw FileFault(
-        line: row.line, "\(cell.shown) is no currency: write its code, or give --currency.")
+        line: row.line, "\(cell.shown) is not a currency: write its code, or pass --currency.")
     }
     return Self.usualCurrencies[text] ?? text
   }
@@ -241,7 +243,7 @@ struct StatementCells {
     }
     if cell.count <= 3, ["", "-", "--", "–", "—"].contains(cell.text) { return nil }
     guard let (text, isDebit) = Self.amount(cell) else {
-      throw FileFault(line: row.line, "\(cell.shown) is no amount: write it like 1250.50.")
+      throw FileFault(line: row.line, "\(cell.shown) is not an amount: write it like 1250.50.")
     }
     let number: [UInt8]
     do { number = try text.number(in: code ?? "an unnamed currency", mark: mark) } catch {

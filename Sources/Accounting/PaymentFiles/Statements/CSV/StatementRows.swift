@@ -54,7 +54,7 @@ struct StatementRows {
       statement.faults.append("the balance in line \(line) does not follow from the one before.")
     } else if isTied, top == bottom, forward.breaks.isEmpty, forward.opening != backward.opening {
       statement.notes.append(
-        "nothing shows which of its rows is the newest, so it has no balances.")
+        "the order of the file's rows cannot be determined, so no balances are taken from it.")
       running = RunningBalance([])
     }
     let entries: [RunningBalance.Row] = (isNewestFirst ? rows.reversed() : rows).filter {
@@ -109,7 +109,7 @@ private struct RunningBalance {
   var closing: BankAmount?
   /// The lines whose balance is not the last one plus the amounts since.
   var breaks: [Int] = []
-  /// Whether there are two different balances.
+  /// Whether the rows have at least two different balances, against which amounts can be checked.
   var isChecked: Bool = false
 
   init(_ rows: [Row]) {

@@ -46,8 +46,9 @@ struct StatementTable {
     }
     guard let first = titles.first?.text else { return }
     throw FileFault(
-      "\(first.shown) begins no camt, MT940, BAI2 or OFX, and no line names the columns of a date"
-        + " and an amount. Name them like --column date=Day --column amount=Sum, or by numbers.")
+      "\(first.shown) is not the start of a camt, MT940, BAI2 or OFX file, and no CSV "
+        + "header names a date and an amount. Name the columns like --column date=Day --column "
+        + "amount=Sum, or by their numbers.")
   }
 
   private mutating func readRows(
@@ -89,7 +90,7 @@ struct StatementTable {
         files.options.columns.values.allSatisfy({ Int($0) == nil })
       {
         throw FileFault(
-          line: line, "this is a second header, with other columns. Give the files one by one.")
+          line: line, "this is a second header, with other columns. Specify the files one by one.")
       }
       let isShort =
         row.cells.count < (columns.titles.lastIndex { !$0.isEmpty }.map { $0 + 1 } ?? named)
@@ -98,7 +99,7 @@ struct StatementTable {
         throw FileFault(
           line: line,
           "\(whole.shown) has \(row.cells.count) fields, and there are \(named) columns. "
-            + (isShort ? "Is it cut off?" : "A cell with a separator needs quotation marks."))
+            + (isShort ? "Is it truncated?" : "A cell with a separator needs quotation marks."))
       }
       try files.count(line: line)
       rows.append(row)
@@ -126,9 +127,9 @@ struct StatementTable {
       else { continue }
       throw FileFault(
         line: other.line,
-        "\(columns.name(place)) has the --bank-account, and also \(other[place].shown). If it names"
-          + " the account of each row, say --column account=\(place + 1); otherwise --ignore-column"
-          + " \(place + 1).")
+        "\(columns.name(place)) contains the --bank-account, but also "
+          + "\(other[place].shown). If this column names the account of each row, pass "
+          + "--column account=\(place + 1); otherwise pass --ignore-column \(place + 1).")
     }
   }
 
@@ -141,7 +142,7 @@ struct StatementTable {
         [.amount, .debit, .credit].contains(where: { AmountText(row[columns.places[$0]]) != nil })
       else { continue }
       throw FileFault(
-        line: line, "\(text.shown) looks like an entry, but stands above the header. Move it below."
+        line: line, "\(text.shown) looks like an entry, but is above the header. Move it below."
       )
     }
   }

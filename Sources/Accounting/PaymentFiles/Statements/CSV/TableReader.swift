@@ -32,9 +32,9 @@ struct TableReader {
     isCurrencyUsed = questions.ask(
       stated: options.columns[.currency].map { _ in true },
       usual: columns.mayHaveForeignCurrency ? nil : true, line: other.row.line,
-      "\(columns.name(place)) has \(other.row[place].shown), which may belong to another amount."
-        + " If it is the currency of the entries, say --column currency=\(place + 1); otherwise"
-        + " --ignore-column \(place + 1).")
+      "\(columns.name(place)) has \(other.row[place].shown), which may belong to another "
+        + "amount. If it is the currency of the entries, pass --column currency=\(place + 1); "
+        + "otherwise --ignore-column \(place + 1).")
   }
 
   /// Returns the statements, and options that state how they were read.
@@ -184,7 +184,7 @@ struct TableReader {
     return true
   }
 
-  private static let sumDoubt: String = "has the sum of other rows, and may be no entry"
+  private static let sumDoubt: String = "has the sum of other rows, and may not be an entry"
 
   /// Throws if the first or last row has the sum of all others. Whatever its text, it may be a
   /// total or a closing balance.

@@ -38,9 +38,9 @@ struct TableRoles {
       }
       isBooked[cell] = questions.ask(
         stated: known, line: line.row.line,
-        "\(columns.name(column.place)) has \(cell.shown), which does not show whether money has"
-          + " moved. Say --word 'booked=\(key)' or --word 'unbooked=\(key)', or --ignore-column"
-          + " \(column.place + 1).")
+        "\(columns.name(column.place)) has \(cell.shown), which does not show whether "
+          + "money has moved. Pass --word 'booked=\(key)' or --word 'unbooked=\(key)', or "
+          + "--ignore-column \(column.place + 1).")
     }
   }
 
@@ -91,7 +91,7 @@ struct TableRoles {
   func refusal(_ line: TableLine, _ doubt: String) -> String {
     let (cells, place): ([[UInt8]], Int) = (line.row.cells, labelPlace(of: line))
     let meanings: [WordMeaning] = (line.date == nil ? [] : [.entry]) + [.balance, .skip]
-    return "the row with \(cells[place].shown) in \(columns.name(place)) \(doubt). Say "
+    return "the row with \(cells[place].shown) in \(columns.name(place)) \(doubt). Pass "
       + meanings.map { "--word '\($0.rawValue)=\(BankWords.label(cells[place]))'" }
       .joined(separator: " or ") + "."
   }
@@ -104,8 +104,8 @@ struct TableRoles {
     guard labels.contains(BankWords.label(line.row[labelPlace(of: line)])) else {
       return refusal(line, "has an amount, but no date like 2026-11-30")
     }
-    return "the row has an amount, but no date like 2026-11-30. If such rows are pending, say"
-      + " --word 'unbooked='."
+    return "the row has an amount, but no date like 2026-11-30. If such rows are pending, pass "
+      + "--word 'unbooked='."
   }
 
   private func labelPlace(of line: TableLine) -> Int {

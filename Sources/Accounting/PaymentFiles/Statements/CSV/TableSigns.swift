@@ -31,7 +31,7 @@ struct TableSigns {
     if isNegated[.fee] != nil {
       areFeesSeparate = questions.ask(
         stated: options.fees.map { $0 == .separate }, usual: !columns.isNet, line: 1,
-        "say --fees separate or --fees included.")
+        "pass --fees separate or --fees included.")
     }
     guard lines.contains(where: { $0.mayBeEntry && $0.debit ?? $0.credit == nil }),
       options.signs ?? .column == .column
@@ -65,8 +65,9 @@ struct TableSigns {
     else { return }
     areBareDebits = questions.ask(
       stated: nil, line: bare.row.line,
-      "\(columns.name(place)) has \(bare.row[place].shown), and other amounts with a plus sign. If"
-        + " those without a sign are debits, say --word debit=; otherwise --signs amount.")
+      "\(columns.name(place)) has \(bare.row[place].shown), and other amounts with a plus "
+        + "sign. If those without a sign are debits, pass --word debit=; otherwise --signs "
+        + "amount.")
   }
 
   private mutating func askSigns(
@@ -88,9 +89,9 @@ struct TableSigns {
       // A card's balance is what is owed, so balances cannot overrule a column's title.
       stated: options.areNegative[field] ?? (isOneSided && field != .fee ? !negative.isEmpty : nil),
       usual: isOneSided || isClear ? 2 * negative.count > own.count : nil, line: row.line,
-      "\(columns.name(place)) has \(row[place].shown), and positive amounts too. Say how an"
-        + " ordinary \(field.rawValue) is written: --written \(field.rawValue)=negative or"
-        + " --written \(field.rawValue)=positive.")
+      "\(columns.name(place)) has \(row[place].shown), and positive amounts too. Specify "
+        + "how an ordinary \(field.rawValue) is written: --written \(field.rawValue)=negative "
+        + "or --written \(field.rawValue)=positive.")
   }
 
   private func isUnderstood(_ column: ColumnWords) -> Bool {
@@ -147,8 +148,9 @@ struct TableSigns {
       questions.ask(
         stated: isStated || isClear && isUnderstood(column) ? true : nil,
         usual: isClear ? true : nil, line: example.line,
-        "\(columns.name(column.place)) has \(example.written.shown). If it gives the directions,"
-          + " say --column sign=\(column.place + 1); if the amounts do, say --signs amount.")
+        "\(columns.name(column.place)) has \(example.written.shown). If this column tells "
+          + "debits from credits, pass --column sign=\(column.place + 1); if the amounts' "
+          + "signs do, pass --signs amount.")
     )
     guard
       let word = column.all.first(where: { $0.negativeCount > 0 && words.isDebit($0.key) != true })
@@ -156,9 +158,9 @@ struct TableSigns {
     isNegativeCredit = questions.ask(
       stated: options.areNegative[.credit],
       usual: credits.positive > credits.negative ? false : nil, line: word.line,
-      "\(columns.name(column.place)) has \(word.written.shown) beside a negative amount. If that"
-        + " is a credit, say --written credit=negative; if it reverses one, --written"
-        + " credit=positive.")
+      "\(columns.name(column.place)) has \(word.written.shown) beside a negative amount. "
+        + "If that is a credit, pass --written credit=negative; if it reverses one, --written "
+        + "credit=positive.")
   }
 
   private mutating func askWord(
@@ -172,9 +174,9 @@ struct TableSigns {
     isDebit[key] = questions.ask(
       stated: words.isDebit(key) ?? (sides == [true] ? false : sides == [false] ? true : nil),
       line: row.line,
-      "\(columns.name(column.place)) has \(row[place].shown), which may mean a debit or a credit."
-        + " Say --word 'debit=\(key)' or --word 'credit=\(key)', name another --column sign=NAME,"
-        + " or say --signs amount if the amounts have their signs.")
+      "\(columns.name(column.place)) has \(row[place].shown), which may mean a debit or a "
+        + "credit. Pass --word 'debit=\(key)' or --word 'credit=\(key)', name another --column "
+        + "sign=NAME, or pass --signs amount if the amounts have their signs.")
   }
 
   private func signed(_ amount: BankAmount?, _ field: StatementField, _ answers: Questions.Answers)
@@ -214,7 +216,8 @@ struct TableSigns {
   /// Returns a warning about an assumption that no balance has confirmed.
   func note(_ answers: Questions.Answers) -> String? {
     guard options.fees == nil, areFeesSeparate(answers) else { return nil }
-    return "its fees are taken off its amounts. If these include them, say --fees included."
+    return "its fees are deducted from its amounts. If the amounts already include them, pass "
+      + "--fees included."
   }
 
   /// Stores in the options what this file has determined, and omits what it leaves open.
