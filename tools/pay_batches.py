@@ -173,7 +173,7 @@ def main():
             except urllib.error.HTTPError as error:
                 sys.exit(f"{error.code}: {error.read().decode()}")
             except OSError as error:
-                sys.exit(f"no answer: {error}; run the same command again")
+                sys.exit(f"no response: {error}; run the same command again")
             for payment, (code, event) in zip(batch, answers, strict=True):
                 is_complete = is_complete and code in (1, 2)
                 print(payment["transaction_id"], OUTCOMES.get(code, code), event, sep="\t")

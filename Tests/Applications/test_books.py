@@ -134,7 +134,7 @@ def test_statements_of_node_and_audit_are_equal_and_follow_each_other(shop):
     assert "2026-03-29T12:00:00+02:00" in shop.cli("statement", *summer)
     shop.cli("statement", *account, *ALWAYS, "--zone=Mars/Olympus", status=64)
     shop.cli("statement", *account, "--from=2026-01-02", "--to=2026-01-01", status=64)
-    assert "it has some in EUR" in shop.audit("statement", "--account=a", *ALWAYS, status=1)
+    assert "it has entries in EUR" in shop.audit("statement", "--account=a", *ALWAYS, status=1)
     page = shop.cli("statement", f"--account={NAMES[3]}", "--currency=EUR", *ALWAYS, "--as=html")
     assert "<&>" not in page and "&lt;&amp;&gt;" in page
 

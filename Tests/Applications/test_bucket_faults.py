@@ -37,7 +37,7 @@ def test_a_restore_needs_only_the_log_and_the_newest_manifest(site):
                 words = "restore", s.url, "--data=older", "--number=1", "--policy=policy"
                 assert "which no manifest signs" in s.run("syncpay", *words)
             else:
-                advice = s.restore(status=1).rpartition(" say ")[2].strip(".\n").split()
+                advice = s.restore(status=1).rpartition(" pass ")[2].strip(".\n").split()
                 assert s.restore(*advice)["events"] < end
             s.bucket[key] = content[:-9] + bytes([content[-9] ^ 1]) + content[-8:]
         s.bucket[key] = content

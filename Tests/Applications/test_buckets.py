@@ -313,9 +313,9 @@ def test_after_a_restore_both_histories_stay(site):
         timeline = s.run("syncpay-audit", "timeline", url, "--format=csv")
         assert f",{has}," in timeline and f",{lacks}," not in timeline
     assert f"This one is read: {new}" in s.verify("--policy=later")
-    assert all(words in s.restore(status=1) for words in ("does not match", f"give {old}"))
+    assert all(words in s.restore(status=1) for words in ("does not match", f"specify {old}"))
     for s.url in new, new.rpartition("/")[0]:
-        assert f"give {s.bucket.url}." in s.back_up(status=64)
+        assert f"specify {s.bucket.url}." in s.back_up(status=64)
 
 
 def test_a_new_ledger_with_the_same_name_needs_a_flag(site):

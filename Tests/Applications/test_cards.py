@@ -205,7 +205,7 @@ def test_a_restriction_does_not_lift_a_stricter_one(start):
     assert change("block", "--lift")[0] == "receive_only"
     cluster.kill(0)
     words = "accounts", "freeze", "ann", f"--node={cluster.urls[0]}", "--timeout=1"
-    assert "did not make" in run(f"{BIN}/syncpay", *words, status=2)
+    assert "did not apply" in run(f"{BIN}/syncpay", *words, status=2)
 
 
 def test_without_the_search_show_says_that_more_may_have_followed(start):

@@ -100,7 +100,8 @@ def test_a_missing_permission_says_nothing_of_an_earlier_run(guarded, tmp_path):
     (tmp_path / "a.csv").write_text("transaction_id,sender,receiver,amount\nf,a,b,5\n")
     variables = {"SYNCPAY_API_KEY": keys.keys["app"], "SYNCPAY_NODES": keys.cluster.urls[0]}
     for line in "--from a --to b --amount 5 --id f", f"--file {tmp_path}/a.csv":
-        assert "an earlier" in run(f"{BIN}/syncpay", "pay", *line.split(), env=variables, status=1)
+        said = run(f"{BIN}/syncpay", "pay", *line.split(), env=variables, status=1)
+        assert "an earlier" in said.lower()
 
 
 def test_a_gateways_error_leaves_an_operators_request_in_doubt(start):

@@ -80,7 +80,7 @@ def test_the_index_of_a_release_finds_them_without_a_rebuild(start, tmp_path):
     name = declined[0]["account"]
     found = ids(read(http, f"{path}&account={name}"))
     assert {one["transaction_id"] for one in declined if one["account"] == name} <= set(found)
-    assert "made again" not in cluster.said()
+    assert "it is rebuilt" not in cluster.said()
 
 
 def test_a_missing_permission_is_named_as_far_as_that_reveals_nothing(guarded):

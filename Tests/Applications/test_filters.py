@@ -92,4 +92,4 @@ def test_the_index_of_a_release_needs_no_rebuild(start, tmp_path):
     assert ids(read(http, f"{path}&amount={amount}&currency={currency}")) == ids(same)
     under = [p for p in payments if any(p[n].startswith(prefix) for n in ("sender", "receiver"))]
     assert ids(read(http, f"{path}&prefix={prefix}")) == ids(under)
-    assert "made again" not in cluster.said()
+    assert "it is rebuilt" not in cluster.said()

@@ -285,7 +285,7 @@ def test_searches_by_value_date_and_by_member_also_cover_a_converted_index(start
         assert [one["transaction_id"] for one in every[:40] if one["transaction_id"] in said] == ids
     for wrong in "includes=refnud", "value_date_from=2024-02-01&value_date_through=2024-01-31":
         assert http.get(f"/v1/operations?{wrong}").status_code == 400
-    assert "made again" not in cluster.said()
+    assert "it is rebuilt" not in cluster.said()
 
 
 def test_a_command_waits_for_the_index(start):

@@ -70,7 +70,7 @@ def test_flipped_bits_in_any_file_of_a_running_node(start):
             books.restart(number)
         books.check()
     assert hit == {"books.sqlite", "books.sqlite-wal", "books.sqlite-sums"}
-    assert "made again" in books.cluster.said()
+    assert "it is rebuilt" in books.cluster.said()
 
 
 def test_a_page_that_has_its_earlier_content_is_noticed(start):
@@ -116,7 +116,7 @@ def test_a_crash_in_a_checkpoint_needs_the_whole_write_ahead_log(start):
         os.truncate(log, log.stat().st_size - lost)
         books.cluster.restart()
         books.check()
-        assert books.cluster.said().count("made again") == lost
+        assert books.cluster.said().count("it is rebuilt") == lost
 
 
 def test_below_the_reserve_it_serves_what_it_has_and_does_not_grow(start):
@@ -152,4 +152,4 @@ def test_an_index_that_is_ahead_of_the_ledger_gives_no_partial_page(start):
     assert "code" in page or Decimal(page["closing"]) == -7 * len(page["movements"])
     cluster.start(1)
     books.check()
-    assert "made again" not in cluster.said()
+    assert "it is rebuilt" not in cluster.said()

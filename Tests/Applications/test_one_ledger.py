@@ -153,7 +153,7 @@ def test_a_node_says_why_it_ends_without_memory_or_after_a_crash(start):
         for n in range(2000):
             cluster.pay(*(f"{n}-{m}" for m in range(2000)))
     assert process.wait(60) == 71
-    assert "too little memory" in json.loads(cluster.said().splitlines()[-1])["message"]
+    assert "out of memory" in json.loads(cluster.said().splitlines()[-1])["message"]
     cluster.restart()
     cluster.processes[0].send_signal(signal.SIGILL)
     eventually(lambda: "has crashed" in cluster.said())

@@ -71,7 +71,7 @@ def test_retry_after_may_be_a_date(node, relay):
 
     with webhook(answer) as hook:
         process = relay(node, "--to", hook.url)
-        pause = eventually(lambda: re.search(r"next try in (\d+) ms", process.said()))
+        pause = eventually(lambda: re.search(r"retrying in (\d+) ms", process.said()))
     assert 590_000 < int(pause[1]) <= 601_000
 
 

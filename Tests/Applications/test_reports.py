@@ -75,6 +75,7 @@ def log(request, tmp_path_factory):
         *random_operations(random.Random(request.param)),
         group(payment("bank", "transit", "70"), payment("transit", "fees", "69")),
         payment("bank", "late", type="hold", transaction_id="h"), {"type": "capture", "hold": "h"},
+        {"type": "annotate", "operation": "h", "metadata": {"dispute": "D-1"}},
         payment("bank", "shop", type="hold", timeout_seconds=2, transaction_id="last"),
     ])  # fmt: skip
     eventually(lambda: http.get("/v1/holds/last").json()["state"] == "expired")

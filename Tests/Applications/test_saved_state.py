@@ -126,7 +126,7 @@ def test_a_state_that_cannot_be_used_leads_to_a_replay(filled):
     one, other = filled(), filled()
     for each in one, other:
         assert "the state of node 1" in each.back_up("--with-state")
-    assert "the word of node 1 alone" in restore(one, "--with-state")
+    assert "signed only by node 1" in restore(one, "--with-state")
     assert "equals a replay" in one.verify("--with-state")
     state = one.home / "backup/state"
     for pattern in "snapshots/*", "ids/*", "results/*":
