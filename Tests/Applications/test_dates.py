@@ -186,7 +186,6 @@ def balances(rows):
     return {(row["name"], row["currency"]): Decimal(row["closing"]) for row in rows}
 
 
-@pytest.mark.slow
 def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database, tmp_path):
     cluster = start(1, "segment.bytes_max=65536")
     http = cluster.http()
@@ -214,7 +213,7 @@ def test_node_audit_hledger_and_sql_agree_on_every_month(start, relay, database,
             (r["account"].replace(":", "/"), r["commodity"]): Decimal(r["balance"]) for r in rows
         }
 
-    for end in month_ends()[:: size(1, quick=5)]:
+    for end in month_ends()[:: size(1, quick=11)]:
         expected = Counter()
         for entry in (entry for one in answers for entry in one["entries"]):
             if entry.get("value_date", "9") <= str(end):
@@ -362,7 +361,7 @@ def test_the_commands_date_show_and_ask(start):
     assert "applied" in cli(cluster, *words, "--id=november", input="yes\n")
     assert "closed through 2021-11-30" in cli(cluster, "period")
     assert "closed by november" in cli(cluster, "trial-balance", "--through=2021-11-30")
-    assert "is closed" in cli(cluster, "refund", "p", date, status=1)
+    assert "closed period" in cli(cluster, "refund", "p", date, status=1)
 
 
 def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):

@@ -6,7 +6,7 @@ import traceback
 
 import pytest
 import syncpay as s
-from conftest import BIN, ENVIRONMENT, eventually, free_address
+from conftest import BIN, ENVIRONMENT, eventually, free_address, size
 from servers import postgres, webhook
 
 WORD = "Hush7"
@@ -17,7 +17,6 @@ PASSWORDS = [
 ] + [f"12/{WORD}"]
 
 
-@pytest.mark.slow
 def test_no_command_shows_one(start, relay, tmp_path):
     cluster, nowhere = start(1), free_address()
     cluster.pay("a")
@@ -37,7 +36,7 @@ def test_no_command_shows_one(start, relay, tmp_path):
             ([f"--to={hook.url}"], {"SYNCPAY_API_KEY": f"{WORD}\x01é"}),
             ([f"--to={database.url}x"], {"PGPASSWORD": WORD}),
         ]
-        for password in PASSWORDS:
+        for password in PASSWORDS[:: size(1, quick=5)]:
             runs += [
                 ([f"--to=postgres://relay:{password}@127.0.0.1:{database.port}/none"], {}),
                 ([f"--to={database.url}x?password={password}"], {}),
