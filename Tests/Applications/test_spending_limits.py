@@ -24,7 +24,9 @@ def test_every_route_is_limited_until_the_next_period(start, tmp_path):
     for path in "/payment", "/v1/payments", "/v1/holds", "/v1/payments?dry_run=true":
         body = http.post(path, json=plain).json()
         assert (body["code"], body["account"]) == ("above_spending_limit", "ann")
-    (tmp_path / "file.csv").write_text("transaction_id,sender,receiver,amount\na,ann,x,15\nb,ann,y,14\n")
+    (tmp_path / "file.csv").write_text(
+        "transaction_id,sender,receiver,amount\na,ann,x,15\nb,ann,y,14\n"
+    )
     words = "pay", "--file=file.csv", "--dry-run", f"--node={cluster.urls[0]}"
     assert "spending limit" in run(f"{BIN}/syncpay", *words, cwd=tmp_path)
 

@@ -121,7 +121,9 @@ def test_an_export_is_paid_again_with_its_totals(ledger, start, tmp_path):
         units = 7 * int(amount.replace(".", ""))
         totals.append(f"--expect-total={code}={Decimal(f'{units}E-{decimals}'):f}")
     words = f"{BIN}/syncpay", "pay", "--file", tmp_path / "all.csv", "--node", other.urls[0]
-    assert "not match the file, which has" in run(*words, *totals[1:], "--expect-total=ETH=1", status=64)
+    assert "not match the file, which has" in run(
+        *words, *totals[1:], "--expect-total=ETH=1", status=64
+    )
     assert "21 made" in run(*words, *totals)
     ledger.http = other.http()
     assert ledger.balances() == AMOUNTS

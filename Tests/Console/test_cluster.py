@@ -26,7 +26,9 @@ def test_the_overview_follows_payments_a_killed_leader_and_a_shifted_clock(start
     )
 
     cluster.kill(leader)
-    expect(page.get_by_role("status")).to_contain_text(f"leads, but there is no response from {name}")
+    expect(page.get_by_role("status")).to_contain_text(
+        f"leads, but there is no response from {name}"
+    )
     expect(card(page, "Nodes").locator("tr", has_text=name)).to_contain_text("down")
     expect(card(page, "Needs attention")).to_contain_text(f"{name}: it does not respond")
     cluster.start(leader, "syncpayd-wrong-clock", "--clock-offset=300")

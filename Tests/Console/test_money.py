@@ -98,7 +98,7 @@ def test_a_changed_field_needs_a_new_check_and_a_lost_answer_pays_once(start, pa
     click(page, "Check")
     page.route("**/v1/payments", lambda route: (route.fetch(), route.abort()), times=1)
     click(page, "Confirm")
-    expect(page.locator("dialog")).to_contain_text("It may have been made")
+    expect(page.locator("dialog")).to_contain_text("It may have been applied")
     expect(page.locator("dialog [name=amount]")).to_be_disabled()
     refusal = {"error": "The key is revoked", "code": "api_key_invalid", "source": "syncpay"}
     for response, text in [
@@ -107,7 +107,7 @@ def test_a_changed_field_needs_a_new_check_and_a_lost_answer_pays_once(start, pa
     ]:
         page.route("**/v1/payments", lambda route, _, r=response: route.fulfill(**r), times=1)
         click(page, "Send again")
-        expect(page.locator("dialog")).to_contain_text(f"{text}. It may have been made")
+        expect(page.locator("dialog")).to_contain_text(f"{text}. It may have been applied")
     click(page, "Send again")
     expect(page.locator("h1")).to_contain_text("Payment console-")
     assert get(url, "/v1/accounts/ann").json()["balance"] == "7.00"

@@ -174,7 +174,7 @@ def test_an_operation_is_shown_while_the_index_does_not_go_on(start, page):
     folder.write_text("in the way")
     cluster.restart()
     visit(page, cluster.urls[0], "operation", id="sale")
-    expect(card(page, "Related")).to_contain_text(re.compile("Teapot.*More may belong to it"))
+    expect(card(page, "Related")).to_contain_text(re.compile("Teapot.*More operations may belong"))
 
 
 def test_a_sandbox_says_so_and_offers_the_statement_of_its_own_month(page):

@@ -8,7 +8,7 @@ groups:
         expr: max by (job) (syncpay_raft_is_leader) == 0 or max by (job) (up{job=~".*syncpay.*",job!~".*bucket.*"}) == 0
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.job }} has no leader, and takes no payments."}
+        annotations: {summary: "{{ $labels.job }} has no leader, and accepts no payments."}
       - alert: SyncpayNoTargets
         expr: >-
           max by (job) (last_over_time(syncpay_raft_is_leader[1d])) unless on (job) (up{job=~".*syncpay.*",job!~".*bucket.*"} or syncpay_raft_is_leader)

@@ -12,7 +12,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, job: syncpay}
-            exp_annotations: {summary: "syncpay has no leader, and takes no payments."}
+            exp_annotations: {summary: "syncpay has no leader, and accepts no payments."}
   - interval: 1m
     input_series:
       - {series: 'syncpay_raft_is_leader{job="syncpay",instance="a"}', values: 1x60}
@@ -440,7 +440,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, job: payments-syncpay}
-            exp_annotations: {summary: "payments-syncpay has no leader, and takes no payments."}
+            exp_annotations: {summary: "payments-syncpay has no leader, and accepts no payments."}
   # A job with any other name, once a node has answered in it.
   - interval: 1m
     input_series:

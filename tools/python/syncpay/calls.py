@@ -422,7 +422,9 @@ class Calls:
         while True:
             page = yield from self._read("/v1/events", {"after": position, **query}, _Page.read)
             if not page.covers(rights):
-                message = "The client's permissions were reduced, so it would miss events or entries"
+                message = (
+                    "The client's permissions were reduced, so it would miss events or entries"
+                )
                 raise Refused(403, "rights_changed", message)
             yield [one for one in page.events if one.sequence <= end]
             if page.next >= end:

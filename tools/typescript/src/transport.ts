@@ -65,7 +65,11 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
         mayHaveRecorded: true,
       };
     }
-    const problem = new Refused(status, "body_too_large", "A proxy refused the request as too large");
+    const problem = new Refused(
+      status,
+      "body_too_large",
+      "A proxy refused the request as too large",
+    );
     return { status, problem, cause: problem.message, mayHaveRecorded: true };
   }
 }

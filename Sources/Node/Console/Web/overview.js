@@ -26,7 +26,7 @@ const unlessRefused = async (isAllowed, ask) => !isAllowed ? null : ask().catch(
 /** @param {import("./types.js").Health} own @param {?Members} cluster
  * @param {import("./types.js").Finding[]} findings */
 function sentence(own, cluster, findings) {
-  if (own.payments_refused) return banner("bad", `${own.node_id} takes no payments: ${own.payments_refused.reason}.`);
+  if (own.payments_refused) return banner("bad", `${own.node_id} accepts no payments: ${own.payments_refused.reason}.`);
   const lost = cluster?.members.filter((member) => member.health !== "healthy").map((member) => member.name) ?? [];
   const leads = cluster?.leader ? `, and ${cluster.leader} leads` : "";
   if (lost.length) return banner("warning", `Payments are accepted${leads}, but there is no response from ${lost.join(" and ")}.`);
