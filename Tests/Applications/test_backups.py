@@ -5,8 +5,10 @@ import os
 import shutil
 import tempfile
 
+import gateway
 import pytest
 from conftest import BIN, flip, run
+from servers import serving
 
 QUIET = "segment.bytes_max=65536", "scrub.bytes_per_second=0"
 
@@ -99,3 +101,19 @@ def test_the_share_that_is_hashed_rotates(start):
     assert json.loads(back_up(cluster, "--format=json"))["segments_unread"] > 0
     assert "is copied again" in back_up(cluster)
     assert json.loads(back_up(cluster, "--check-all", "--format=json"))["segments_unread"] == 0
+
+
+def test_a_backup_waits_for_the_first_checkpoint_of_a_node(start):
+    unsigned = {"error": "retry", "code": "not_signed_yet", "source": "syncpay"}
+    faults = [gateway.instead(503, unsigned)] * 5
+
+    def forward(request):
+        fault = faults.pop() if faults and request.path == "/v1/checkpoint" else gateway.passed
+        fault(request, lambda: node.get(request.path))
+
+    with serving(forward) as url:
+        cluster = start(1, f"http.advertise={url}")
+        node = cluster.http()
+        cluster.pay("a")
+        run(f"{BIN}/syncpay", "backup", cluster.directory / "hourly", f"--node={url}")
+    assert not faults and restores(cluster)

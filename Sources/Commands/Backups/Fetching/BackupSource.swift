@@ -47,8 +47,12 @@ package final class BackupSource {
     let clock = ContinuousClock()
     let end = clock.now + timeout
     while clock.now < end {
-      let (note, checkpoint) = try await checkpoint()
-      if checkpoint.lastSequence.rawValue >= last { return (note, checkpoint) }
+      // A node that is new or was just restored has no checkpoint for a moment.
+      let answer: Answer = try await get("/v1/checkpoint", allowing: "not_signed_yet")
+      if answer.isSuccess {
+        let (note, checkpoint) = try Self.checkpoint(in: answer)
+        if checkpoint.lastSequence.rawValue >= last { return (note, checkpoint) }
+      }
       do { try await clock.sleep(for: .milliseconds(50)) } catch { break }
     }
     throw .unreachable("no majority signed its log within the timeout")
@@ -56,7 +60,12 @@ package final class BackupSource {
 
   /// Returns the newest checkpoint that the node has.
   func checkpoint() async throws(SourceLost) -> (SignedNote, LogCheckpoint) {
-    let answer = try await get("/v1/checkpoint")
+    try Self.checkpoint(in: await get("/v1/checkpoint"))
+  }
+
+  private static func checkpoint(in answer: Answer) throws(SourceLost) -> (
+    SignedNote, LogCheckpoint
+  ) {
     guard let note = try? SignedNote(parsing: answer.text),
       let checkpoint = try? LogCheckpoint(note)
     else { throw .unreachable("its checkpoint is invalid") }
@@ -128,7 +137,9 @@ package final class BackupSource {
       .post("/v1/log/\(id.fileName)/check", [:]), to: node, within: timeout)
   }
 
-  func get(_ path: String, reading: NodeRequest.Reading = .parsed) async throws(SourceLost)
+  /// Throws unless the response is a success, or an error with the code that the caller allows.
+  func get(_ path: String, reading: NodeRequest.Reading = .parsed, allowing code: String? = nil)
+    async throws(SourceLost)
     -> Answer
   {
     var request = NodeRequest.get(path)
@@ -142,6 +153,7 @@ package final class BackupSource {
     if answer.isDenial {
       throw .final(CommandFailure(.refused, "\(node.name): \(answer.sentence)"))
     }
+    if let code, answer.body?["code"]?.text == code { return answer }
     guard answer.isSuccess else { throw .unreachable(answer.sentence) }
     return answer
   }
