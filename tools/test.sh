@@ -47,7 +47,7 @@ fi
 say "Building ${only[*]:-everything with its tests}. Log: .build/build.log"
 building=tests
 build_kind "$kind" "${wanted[@]}"
-tests=(tools/checks/watch_tests.sh "$BIN/syncpayPackageTests.xctest" --testing-library swift-testing)
+tests=(tools/checks/{own_network,watch_tests}.sh "$BIN/syncpayPackageTests.xctest" --testing-library swift-testing)
 [ -z "${SYNCPAY_TEST_TIMES:-}" ] || tests+=(--no-parallel)
 export NO_COLOR=1
 scratch=$(mktemp -d)

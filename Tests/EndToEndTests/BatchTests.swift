@@ -174,7 +174,7 @@ extension EndToEnd {
         try Data(text.utf8).write(to: URL(filePath: file))
         let first = try run("syncpay", ["pay", "--file", file] + nodes)
         #expect(first.status == 1)
-        #expect(first.output.contains("\(count + 2) payments: \(count) made, 2 refused"))
+        #expect(first.hasPaid(count, refused: 2), "\(first)")
         #expect(first.output.contains("line \(count + 2), bad1: refused: "), "\(first)")
         let broken = file + ".broken"
         try Data("transaction_id,sender,receiver,amount\nq,a,b,1\nq2,a".utf8)
@@ -182,13 +182,12 @@ extension EndToEnd {
         let partly = try run("syncpay", ["pay", "--file", broken] + nodes)
         #expect(partly.status == 64 && partly.errors.contains("Nothing was paid"), "\(partly)")
         let again = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(again.output.contains("\(count) made before, 2 refused"), "\(again)")
+        #expect(again.hasPaid(0, before: count, refused: 2), "\(again)")
         let exported = try run("syncpay", ["export"] + nodes)
         #expect(exported.status == 0 && exported.lines.count == count + 1, "\(exported.errors)")
         try Data(exported.output.utf8).write(to: URL(filePath: file))
         let copied = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(
-          copied.output.contains("\(count) payments: 0 made, \(count) made before"), "\(copied)")
+        #expect(copied.hasPaid(0, before: count), "\(copied)")
         // The second implementation of the packed form means the same payments.
         if let python = SecondReader.python {
           let tool = SecondReader.repository + "/tools/pay_batches.py"
@@ -236,10 +235,10 @@ extension EndToEnd {
           "/bin/bash",
           ["-c", "'\(syncpay)' pay --file '\(file)' \(node) | head -1; echo ${PIPESTATUS[0]}"])
         #expect(piped.lines.last == "1", "\(piped)")
-        #expect(piped.errors.contains("29970 made, 30 refused"), "\(piped)")
+        #expect(piped.hasPaid(29970, refused: 30), "\(piped)")
         let full = try run(
           "/bin/bash", ["-c", "'\(syncpay)' pay --file '\(file)' \(node) > /dev/full"])
-        #expect(full.status == 1 && full.errors.contains("29970 made before"), "\(full)")
+        #expect(full.status == 1 && full.hasPaid(0, before: 29970, refused: 30), "\(full)")
         #expect(try cluster.nodes[0].balances()["bob"] == "299.70")
       }
     }
@@ -261,7 +260,7 @@ extension EndToEnd {
         let header = "transaction_id,sender,receiver,amount,reference"
         try Data(([header] + rows).joined(separator: "\n").utf8).write(to: URL(filePath: file))
         let paid = try run("syncpay", ["pay", "--file", file] + nodes)
-        #expect(paid.status == 0 && paid.output.contains("20000 made."), "\(paid.lines.suffix(3))")
+        #expect(paid.status == 0 && paid.hasPaid(20000), "\(paid.lines.suffix(3))")
         #expect(try cluster.nodes[1].balances()["a4"] == "10000.00")
       }
     }
@@ -276,7 +275,7 @@ extension EndToEnd {
         let without = try run("syncpay", ["pay", "--file", file] + nodes)
         #expect(without.status == 64 && without.errors.contains("--ids"), "\(without)")
         let first = try run("syncpay", ["pay", "--file", file, "--ids", "wage"] + nodes)
-        #expect(first.status == 1 && first.output.contains("2 made, 1 refused"), "\(first)")
+        #expect(first.status == 1 && first.hasPaid(2, refused: 1), "\(first)")
         let again = try run("syncpay", ["pay", "--file", file, "--ids", "wage"] + nodes)
         #expect(again.status == 64 && again.errors.contains("exists"), "\(again)")
         // The refused line is removed.
@@ -286,14 +285,14 @@ extension EndToEnd {
         try Data((lines.prefix(1) + lines.dropFirst(2)).joined(separator: "\n").utf8)
           .write(to: URL(filePath: copy))
         let corrected = try run("syncpay", ["pay", "--file", copy] + nodes)
-        #expect(corrected.output.contains("0 made, 2 made before"), "\(corrected)")
+        #expect(corrected.hasPaid(0, before: 2), "\(corrected)")
         #expect(try cluster.nodes[0].balances()["ann"] == "3.00")
         // A payment that is added gets an id that no other one has.
         let more = cluster.nodes[0].data + "/bonus.csv"
         let rows = lines.prefix(1) + lines.dropFirst(2) + [",firm,ben,4,,"]
         try Data(rows.joined(separator: "\n").utf8).write(to: URL(filePath: more))
         let added = try run("syncpay", ["pay", "--file", more, "--ids", "wage"] + nodes)
-        #expect(added.output.contains("1 made, 2 made before"), "\(added)")
+        #expect(added.hasPaid(1, before: 2), "\(added)")
         #expect(try cluster.nodes[0].balances()["ben"] == "8.00")
         let latin = cluster.nodes[0].data + "/latin.csv"
         try Data(

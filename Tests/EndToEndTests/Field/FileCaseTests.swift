@@ -123,7 +123,7 @@ extension EndToEnd {
         let file = node.data + ".csv"
         try Data(output.utf8).write(to: URL(filePath: file))
         let again = try run("syncpay", ["pay", "--file", file] + node.option)
-        #expect(again.output.contains("0 made, \(right.count) made before."), "\(again)")
+        #expect(again.hasPaid(0, before: right.count), "\(again)")
       }
     }
 

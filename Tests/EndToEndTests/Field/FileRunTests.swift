@@ -57,7 +57,7 @@ extension EndToEnd {
         func pay(_ name: String, _ rows: [String], ids: String = "run") throws -> CommandResult {
           try node.pay(file: name, rows.joined(separator: "\n"), "--ids", ids)
         }
-        #expect(try pay(".first", rows).output.contains("400 made."))
+        #expect(try pay(".first", rows).hasPaid(400))
         for (number, changed) in [
           Array(rows[..<390]) + ["a,late,1"] + rows[390...], [rows[0]] + rows[2...],
           ["December"] + rows.prefix(2),
@@ -66,7 +66,7 @@ extension EndToEnd {
           #expect(result.status == 64 && result.errors.contains("was used before"), "\(result)")
           #expect(!FileManager.default.fileExists(atPath: node.data + ".\(number).with-ids"))
         }
-        #expect(try pay(".more", rows + ["a,c,1"]).output.contains("1 made, 400 made before"))
+        #expect(try pay(".more", rows + ["a,c,1"]).hasPaid(1, before: 400))
         #expect(try node.balances()["=b400"] == "1.00")
         // The copy that is offered for a refused prefix counts once it has been paid.
         for (name, isPaid) in [(".unused", false), (".used", true)] {

@@ -380,11 +380,13 @@ func withCluster(
   try await withTaskExecutorPreference(BlockingExecutor.shared) {
     let lab = try network.makeLab(nodes: count + joining)
     defer { lab?.remove() }
-    let cluster = try Cluster(
-      nodes: count, joining: joining, settings, perNode: perNode, in: lab, hasTLS: hasTLS)
+    let make = {
+      try Cluster(
+        nodes: count, joining: joining, settings, perNode: perNode, in: lab, hasTLS: hasTLS)
+    }
+    let cluster = try isStarted ? Cluster.started(make) : make()
     defer { cluster.stop() }
     do {
-      if isStarted { try cluster.start() }
       try await body(cluster)
     } catch {
       for node in cluster.nodes { Attachment.record(node.logText, named: "\(node.name).log") }
@@ -403,14 +405,11 @@ enum SharedCluster {
     try await withTaskExecutorPreference(BlockingExecutor.shared) {
       let shared = try cluster.withLock { cluster in
         if let cluster { return cluster }
-        let fresh = try Cluster(
-          perNode: [
-            2: [Cluster.clockOffset: 300],
-            3: [Cluster.clockOffset: -200],
-          ])
+        let fresh = try Cluster.started {
+          try Cluster(perNode: [2: [Cluster.clockOffset: 300], 3: [Cluster.clockOffset: -200]])
+        }
         cluster = fresh
         atexit { SharedCluster.cluster.withLock { $0?.stop() } }
-        try fresh.start()
         return fresh
       }
       do { try await body(shared) } catch {
