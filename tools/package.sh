@@ -21,8 +21,6 @@ command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev || fail "missi
 programs=(syncpayd syncpay syncpay-audit)
 require wheels
 use_programs release "${programs[@]}"
-# The notices are those of the dependencies' sources.
-[ -d .build/checkouts ] || swift package resolve
 
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 version=$("$BIN/syncpayd" --version | cut -d' ' -f2)+$(date -ud "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S)
@@ -44,13 +42,7 @@ PATH=$root/usr/bin:$PATH SYNCPAY_COMMANDS=${programs[*]} tools/manual.sh "$root/
 install -Dm644 -t "$root/etc/syncpay" configs/debian/syncpayd.json
 install -Dm644 -t "$root/lib/systemd/system" configs/systemd/*
 install -Dm644 -t "$root/usr/share/syncpay" configs/prometheus/{alerts.yml,dashboard.json}
-{
-  echo "The Swift runtime, Foundation and ICU: see https://www.swift.org/legal/license.html"
-  echo "and https://www.unicode.org/license.txt"
-  printf '\n== LZ4\n\n' && cat /usr/share/doc/liblz4-dev/copyright
-  find .build/checkouts -maxdepth 2 -type f \( -iname 'licen[sc]e*' -o -iname 'notice*' \) | sort |
-    while IFS= read -r file; do printf '\n== %s\n\n' "${file#.build/checkouts/}" && cat "$file"; done
-} >"$docs/NOTICES"
+tools/notices.sh >"$docs/NOTICES"
 
 name=syncpay-$version-linux-$(uname -m)
 mkdir "$work/$name"

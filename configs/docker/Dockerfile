@@ -2,12 +2,13 @@
 ARG BUILDER=docker.io/library/swift:6.3-bookworm
 # It must have liblz4, zlib and libstdc++, as every Debian has.
 ARG BASE=docker.io/library/debian:bookworm-slim
-# The stage or image that has the programs in /out/bin.
+# The stage or image that has the programs in /out/bin, and their notices in /out/share/doc.
 ARG PROGRAMS=build
 
 FROM ${BUILDER} AS build
 COPY . /source
-RUN /source/tools/install.sh /out && strip /out/bin/*
+RUN /source/tools/install.sh /out && strip /out/bin/* \
+ && mkdir -p /out/share/doc/syncpay && /source/tools/notices.sh >/out/share/doc/syncpay/NOTICES
 
 FROM ${PROGRAMS} AS programs
 
@@ -19,7 +20,7 @@ RUN dpkg -s ${PACKAGES} >/dev/null 2>&1 \
       && rm -rf /var/lib/apt/lists/*; }
 RUN useradd --uid 10001 --user-group --no-log-init --home-dir /var/lib/syncpay syncpay \
  && install -d -o syncpay -g syncpay -m 750 /var/lib/syncpay
-COPY --from=programs /out/bin/ /usr/bin/
+COPY --from=programs /out/ /usr/
 COPY configs/docker/syncpayd.json /etc/syncpay/
 USER 10001:10001
 WORKDIR /var/lib/syncpay

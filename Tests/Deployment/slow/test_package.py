@@ -31,6 +31,7 @@ def test_install_pay_upgrade_remove_and_purge_keep_the_data(lab, packages, tmp_p
     sh("! grep -E ' (warning|error) ' /var/log/syncpayd.service")
     for path in ["man/man8/syncpayd.8.gz", "zsh/vendor-completions/_syncpay-audit"]:
         assert (root / "usr/share" / path).stat().st_size > 500
+    assert re.search(r"/swift-nio\S* 2\.\d+", sh("zcat /usr/share/doc/syncpay/NOTICES.gz"))
     assert "doctor" in sh("source /usr/share/bash-completion/completions/syncpay; declare -f")
     sh("systemctl start syncpay-backup")
 
