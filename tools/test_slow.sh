@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# The checks that are too slow for CI, with the optimized programs. Run them before a release:
-#   tools/test_slow.sh [CHECK]...   default: all, which takes hours on 2 cores
-#     optimized   all Swift tests, at their full sizes
+# The checks that are too slow for CI. They share one optimized build, and all of them run even if
+# one fails. The output of each is kept in .build/slow, and a table of results comes last.
+#   tools/test_slow.sh [GROUP]...   default: all, which takes hours on 2 cores
+#     optimized   all Swift tests, at their full sizes, and 500 new ledgers against the model
 #     debug     all Swift tests in a debug build
 #     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
 #     chaos     10 minutes of faults on real nodes; needs root
@@ -17,7 +18,7 @@
 #     figures   every section of tools/evaluate.sh at a tiny size
 set -euo pipefail
 
-usage() { sed -n '2,17s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+usage() { sed -n '2,18s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
 all=(optimized debug worlds chaos fuzz upgrade applications released gateway clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
@@ -28,38 +29,72 @@ done
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
 
-# optimized COMMAND...: runs a check with the optimized programs.
+logs=.build/slow
+mkdir -p "$logs"
+rm -f "$logs/built"
+
+# optimized COMMAND...: runs a command with the optimized programs, which are built only once.
 optimized() {
-  use_programs release syncpayd syncpay syncpay-audit syncpayd-wrong-clock
-  SYNCPAY_BIN=$BIN "$@"
+  if [ -z "${SYNCPAY_BIN:-}" ] && [ ! -e "$logs/built" ]; then
+    building=programs build_kind release
+    touch "$logs/built"
+  fi
+  SYNCPAY_BIN=${SYNCPAY_BIN:-$PWD/.build/release} "$@"
 }
 
-for check in "$@"; do
-  case $check in
-    optimized) tools/test.sh --optimized ;;
+simulate() {
+  local first=$(($(od -An -N4 -tu4 /dev/urandom)))
+  "$SYNCPAY_BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
+  "$SYNCPAY_BIN/syncpay-sim" clocks --seeds 1..1000
+}
+
+upgrade() {
+  local commit status=0
+  for commit in 9c4771c7 d4bd6a75 484cbf6a d0bd516b f1c1077d; do
+    SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/upgrade_test.sh "$commit" || status=1
+  done
+  return "$status"
+}
+
+run_group() {
+  local parallel=(--numprocesses "${SYNCPAY_TEST_JOBS:-3}")
+  case $1 in
+    optimized) SYNCPAY_FRESH_WORLDS=500 tools/test.sh --optimized ;;
     debug) tools/test.sh --debug ;;
-    worlds)
-      use_programs release syncpay-sim
-      first=$(($(od -An -N4 -tu4 /dev/urandom)))
-      "$BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
-      "$BIN/syncpay-sim" clocks --seeds 1..1000
-      ;;
+    worlds) optimized simulate ;;
     chaos) optimized tools/checks/chaos.sh --minutes 10 ;;
     fuzz) tools/checks/fuzz.sh all 60 ;;
-    upgrade)
-      for commit in f1c1077d d0bd516b 484cbf6a d4bd6a75 9c4771c7; do tools/upgrade_test.sh "$commit"; done
-      ;;
-    applications) optimized tools/checks/test_applications.sh -m '' ;;
+    upgrade) optimized upgrade ;;
+    applications) optimized tools/checks/test_applications.sh "${parallel[@]}" --dist loadfile -m '' ;;
     released) optimized tools/checks/test_released_clients.sh ;;
     gateway)
       GATEWAY_SEEDS=$(od -An -N80 -tu4 /dev/urandom) \
-        optimized tools/checks/test_applications.sh --numprocesses 3 -k faulty_gateway
+        optimized tools/checks/test_applications.sh "${parallel[@]}" -k faulty_gateway
       ;;
     clients) optimized tools/checks/test_clients.sh ;;
     install) tools/checks/test_install.sh ;;
-    deployment) tools/checks/test_deployment.sh --slow ;;
-    spark) tools/checks/test_segments.sh --spark ;;
+    deployment) optimized tools/checks/test_deployment.sh --slow ;;
+    spark) optimized tools/checks/test_segments.sh --spark ;;
     figures) tools/evaluate.sh --quick ;;
   esac
-  say "test_slow: $check passed after $SECONDS s."
+}
+
+table=('| group | commit | seconds | result |' '| --- | --- | ---: | --- |')
+failed=0
+trap 'exit 130' INT
+for group in "$@"; do
+  commit=$(git describe --always --dirty --abbrev=8 --exclude '*' 2>/dev/null || echo unknown)
+  started=$SECONDS result=passed
+  # A command before || would ignore the failures inside it, so the group runs in a subshell instead.
+  set +e
+  (
+    set -e
+    run_group "$group"
+  ) 2>&1 | tee "$logs/$group.log"
+  status=$?
+  set -e
+  [ "$status" -eq 0 ] || failed=1 result="failed with status $status; see $logs/$group.log"
+  table+=("| $group | $commit | $((SECONDS - started)) | $result |")
 done
+printf '%s\n' '' "${table[@]}" | tee -a "${GITHUB_STEP_SUMMARY:-/dev/null}"
+[ "$failed" -eq 0 ]

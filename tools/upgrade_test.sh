@@ -2,8 +2,8 @@
 # upgrade_test.sh COMMIT [--clients N]: upgrades a cluster under load from that commit to the working
 # tree, on this machine. tools/checks/upgrade_test.py describes the steps and the checks.
 #
-# The programs of COMMIT are built once and kept in .build/upgrade. SYNCPAY_OLD_BIN and
-# SYNCPAY_NEW_BIN may name directories with programs that are built already.
+# The programs of COMMIT are built once, without optimization, and kept in .build/upgrade.
+# SYNCPAY_OLD_BIN and SYNCPAY_NEW_BIN may name directories with programs that are built already.
 set -euo pipefail
 
 tools=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -18,19 +18,20 @@ new=${SYNCPAY_NEW_BIN:+$(realpath -m "$SYNCPAY_NEW_BIN")}
 source "$tools/setup.sh"
 
 # build_commit HASH DIRECTORY: builds the programs of a commit. DIRECTORY exists only when all are.
+# All commits are built in one place, so that their common dependencies are compiled only once.
 build_commit() {
-  local source=$2.source program
-  say "Building ${1:0:8} in release mode; its programs are kept in $2."
-  if [ ! -d "$source/.git" ]; then git clone --quiet --shared --no-checkout . "$source"; fi
-  git -C "$source" checkout --quiet --force --detach "$1"
-  mkdir -p "$2.partial"
+  local source=$PWD/.build/upgrade-source program
+  say "Building ${1:0:8} without optimization; its programs are kept in $2."
+  mkdir -p "$source" "$2.partial"
+  find "$source" -mindepth 1 -maxdepth 1 ! -name .build ! -name Package.resolved -exec rm -rf {} +
+  git archive "$1" | tar -xm -C "$source"
   for program in syncpayd syncpay syncpay-audit; do
-    swift build --package-path "$source" -c release --static-swift-stdlib \
-      -debug-info-format none --product "$program" >&2
-    cp "$source/.build/release/$program" "$2.partial/"
+    # The release configuration compiles a module in one piece, which is quicker than a debug build.
+    building=$program CC=$tools/clang.sh build --package-path "$source" -c release "${common[@]}" \
+      -Xswiftc -Onone -Xswiftc -assert-config -Xswiftc Release -Xswiftc -use-ld=lld --product "$program"
+    strip -o "$2.partial/$program" "$source/.build/release/$program"
   done
   mv "$2.partial" "$2"
-  rm -rf "$source"
 }
 
 if [ -z "$old" ]; then

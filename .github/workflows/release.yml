@@ -3,6 +3,13 @@ on:
   push: {tags: ["v*"]}
 permissions: {contents: read}
 jobs:
+  slow:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [upgrade, released, applications, install]
+    uses: ./.github/workflows/slow-group.yml
+    with: {group: "${{ matrix.group }}"}
   packages:
     strategy:
       matrix: {runner: [ubuntu-24.04, ubuntu-24.04-arm]}
@@ -22,7 +29,8 @@ jobs:
       # The image gets the programs of the archive.
       - run: |
           mkdir -p "$RUNNER_TEMP/programs/out"
-          tar -C "$RUNNER_TEMP/programs/out" --strip-components=1 -xf packages/*.tar.gz
+          tar -C "$RUNNER_TEMP/programs/out" --strip-components=1 -xf packages/*.tar.gz \
+            --wildcards '*/bin' '*/share/doc'
           docker build --file configs/docker/Dockerfile --tag "syncpay:${GITHUB_REF_NAME#v}" \
             --build-context programs="$RUNNER_TEMP/programs" .
           docker save "syncpay:${GITHUB_REF_NAME#v}" | gzip |
@@ -31,7 +39,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with: {name: "${{ matrix.runner }}", path: packages/syncpay*}
   release:
-    needs: packages
+    needs: [slow, packages]
     runs-on: ubuntu-24.04
     permissions: {contents: write}
     steps:
