@@ -23,7 +23,7 @@ struct SyncpayBench: AsyncParsableCommand {
       Examples:
         syncpay-bench checkouts --no-entries
         syncpay-bench http --connections 1,64,1000
-        syncpay-bench http --node http://10.0.0.1:5001 --node http://10.0.0.2:5001
+        syncpay-bench http --node http://127.0.0.1:5001 --node http://127.0.0.1:5002
         syncpay-bench batches --replicas 3 --format json
         syncpay-bench history
         syncpay-bench reads --accounts 100000

@@ -16,7 +16,9 @@ struct IndexedNode: Sendable {
   static func running<Value: Sendable>(
     daemon: String?, overrides: [String], _ body: (IndexedNode) async throws -> Value
   ) async throws -> Value {
-    let plan = BenchCluster.Plan(count: 1, daemon: daemon, overrides: overrides)
+    // The connection is idle for minutes while the index catches up.
+    let settings: [String] = ["http.idle_seconds=3600"] + overrides
+    let plan = BenchCluster.Plan(count: 1, daemon: daemon, overrides: settings)
     return try await withEventLoops(1) { group in
       try await BenchCluster.running(plan, on: group) { cluster in
         let connection = try await RequestConnection.open(cluster.addresses[0], on: group.next())
