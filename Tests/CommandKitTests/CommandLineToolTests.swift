@@ -34,6 +34,7 @@ private struct Root: ParsableCommand {
 
   @Test func `a misspelt command gets a suggestion`() {
     #expect(misspelling("pya") == "there is no command 'pya'. Did you mean 'pay'?")
+    #expect(misspelling("help pya") == misspelling("pya"))
     #expect(misspelling("polcy get") == "there is no command 'polcy'. Did you mean 'policy'?")
     #expect(misspelling("policy gte") == "there is no command 'gte'. Did you mean 'get'?")
     #expect(misspelling("nonsense") == "there is no command 'nonsense'. There are: pay, policy.")

@@ -84,9 +84,9 @@ package enum CommandLineTool {
     _ arguments: ArraySlice<String>, of command: any ParsableCommand.Type
   ) -> String? {
     let configuration = command.configuration
-    guard !configuration.subcommands.isEmpty, let word = arguments.first, !word.hasPrefix("-"),
-      word != "help"
+    guard !configuration.subcommands.isEmpty, let word = arguments.first, !word.hasPrefix("-")
     else { return nil }
+    if word == "help" { return misspelling(arguments.drop { $0 == word }, of: command) }
     let names = configuration.subcommands.map { $0.configuration.commandName ?? "" }
     if let position = names.firstIndex(of: word) {
       return misspelling(arguments.dropFirst(), of: configuration.subcommands[position])

@@ -65,7 +65,7 @@ struct SegmentCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Skip a segment that begins after this time.", valueName: "ns"))
   var to: Int64?
 
-  @Option(help: "A named tolerance, as for 'skew'.", transform: toleranceArgument)
+  @Option(help: "A tolerance such as 1ms, as for 'skew'.", transform: toleranceArgument)
   var tolerance: ClockTolerance?
 
   @Option(help: "A named tolerance, as for 'skew'.", transform: profileArgument)

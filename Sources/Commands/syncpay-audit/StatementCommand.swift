@@ -72,7 +72,7 @@ struct StatementCommand: ParsableCommand {
     Terminal.endProgress()
     if log.tailCount > 0 {
       Terminal.complain(
-        "note: \(log.tailCount) batches are omitted, because they may not be committed.")
+        "note: batches that may not be committed are omitted (\(log.tailCount)).")
     }
     if statement?.logEnd != nil {
       Terminal.complain(

@@ -21,7 +21,8 @@ struct SyncpayAudit: AsyncParsableCommand {
 
       Exit status: 0 correct, 1 corrupted or conflicting, 2 unreadable, 3 truncated, 4 too few \
       signatures, 5 outdated trust policy, 6 signatures not checked, 7 another log, 8 an error \
-      bound is contradicted, 9 written by a newer version, 64 invalid command line.
+      bound is contradicted, 9 written by a newer version, 64 invalid command line. A report that \
+      needs a corrupted batch ends with 2.
       """,
       page: "Outputs"),
     version: "\(Provenance.versionLine) \(CommandLineTool.buildDetails)",

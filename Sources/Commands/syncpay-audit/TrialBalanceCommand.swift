@@ -35,7 +35,7 @@ struct TrialBalanceCommand: ParsableCommand {
     Terminal.endProgress()
     if log.tailCount > 0 {
       Terminal.complain(
-        "note: \(log.tailCount) batches are omitted, because they may not be committed.")
+        "note: batches that may not be committed are omitted (\(log.tailCount)).")
     }
     guard var balance else {
       throw ValidationError(

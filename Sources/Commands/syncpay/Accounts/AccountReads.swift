@@ -208,7 +208,7 @@ struct AccountsEntries: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "entries", abstract: "List the entries of an account with its balances.",
     discussion: Help.text(
-      example: "syncpay accounts entries ann --limit 20",
+      example: "syncpay accounts entries ann --currency EUR --limit 20",
       "With --format json: one object per entry, each on its own line.",
       page: "API"))
   static let columns = [

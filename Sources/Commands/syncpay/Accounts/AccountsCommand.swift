@@ -130,7 +130,7 @@ struct AccountsSet: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Change the limits or the metadata of an account.",
     discussion: Help.text(
-      example: "syncpay accounts set ann --spending-limit 50 --per day",
+      example: "syncpay accounts set ann --currency EUR --spending-limit 50 --per day",
       OperationOptions.discussion,
       page: "API"))
 
@@ -151,7 +151,7 @@ struct AccountsBlock: OperatorCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "block", abstract: "Stop spending from an account, with the state receive_only.",
     discussion: Help.text(
-      example: "syncpay accounts block ann",
+      example: "syncpay accounts block ann --currency EUR",
       OperationOptions.discussion,
       page: "API"))
 
@@ -165,7 +165,7 @@ struct AccountsFreeze: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "freeze", abstract: "Stop all payments from and to an account.",
     discussion: Help.text(
-      example: "syncpay accounts freeze ann",
+      example: "syncpay accounts freeze ann --currency EUR",
       OperationOptions.discussion,
       page: "API"))
 
@@ -179,7 +179,7 @@ struct AccountsClose: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "close", abstract: "Close an account whose balance is 0.",
     discussion: Help.text(
-      example: "syncpay accounts close ann",
+      example: "syncpay accounts close ann --currency EUR",
       OperationOptions.discussion,
       page: "API"))
 
@@ -193,7 +193,7 @@ struct AccountsReopen: OperatorCommand {
   static let configuration = CommandConfiguration(
     commandName: "reopen", abstract: "Open a blocked, frozen or closed account again.",
     discussion: Help.text(
-      example: "syncpay accounts reopen ann",
+      example: "syncpay accounts reopen ann --currency EUR",
       OperationOptions.discussion,
       page: "API"))
 

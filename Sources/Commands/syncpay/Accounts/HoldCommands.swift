@@ -95,7 +95,7 @@ struct StepTexts: ParsableArguments {
 
 /// The option that forces a posting.
 struct ForceOption: ParsableArguments {
-  @Flag(help: "Ignore all limits, and the states frozen and receive_only.")
+  @Flag(help: "Ignore the accounts' limits, and the states frozen and receive_only.")
   var force: Bool = false
 
   var field: (String, JSONDocument?) { ("force", force ? .bool(true) : nil) }

@@ -31,6 +31,7 @@ struct Reader: Sendable {
     var reasons: [String] = []
     // A node that is only busy will respond later, so it gets the whole time.
     var isBusy: Bool = false
+    var summary: String = "no node responded: "
     while !rounds.isRoundOver || exchange(&isBusy, with: false) || isPatient,
       let attempt = await rounds.next()
     {
@@ -49,11 +50,11 @@ struct Reader: Sendable {
         throw CommandFailure(.refused, "\(node.name): \(answer.sentence)")
       }
       if ["index_building", "overloaded"].contains(answer.body?["code"]?.text) { isBusy = true }
+      summary = "no node could serve the request: "
       reasons.removeAll { $0.hasPrefix("\(node.name): ") }
       reasons.append("\(node.name): " + (answer.isSuccess ? "not JSON" : answer.sentence))
     }
-    throw CommandFailure(
-      .unreachable, "no node responded: " + reasons.joined(separator: "; ") + ".")
+    throw CommandFailure(.unreachable, summary + reasons.joined(separator: "; ") + ".")
   }
 }
 

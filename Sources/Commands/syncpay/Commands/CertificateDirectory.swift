@@ -65,7 +65,9 @@ struct CertificateDirectory {
       let existing = try Set(names()).intersection(["\(name).crt", "\(name).key"])
       guard existing.isEmpty else {
         throw CommandFailure(
-          .refused, "\(existing.sorted().map(file).joined(separator: " and ")) already exists.")
+          .refused,
+          existing.sorted().map(file).joined(separator: " and ")
+            + (existing.count == 1 ? " already exists." : " already exist."))
       }
     }
     do throws(FileError) {

@@ -26,7 +26,7 @@ extension DemoStage {
       narrator.check(
         balance == -sum && amounts.allSatisfy { $0 != nil },
         "\(file.name): the balance of \(load.sender) is \(balance), which matches its "
-          + "\(listed.count) payments")
+          + ReportText.count(listed.count, "payment"))
     }
   }
 

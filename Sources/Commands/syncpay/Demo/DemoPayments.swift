@@ -137,7 +137,9 @@ struct DemoStress: OperatorCommand {
 
   func perform() async throws {
     try await DemoStage.with(options, connectionsPerNode: clients + 8) { stage, narrator in
-      narrator.begin("\(clients) clients make \(payments) payments through all nodes.")
+      narrator.begin(
+        "Send \(ReportText.count(payments, "payment")) from \(ReportText.count(clients, "client"))"
+          + " through all nodes.")
       let accounts = DemoAccounts()
       let load = DemoLoad(
         clients: clients, payments: payments, nodes: stage.cluster.addresses,

@@ -95,8 +95,9 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .malformed:
       "The member list is invalid: each node needs one role and its own address, there can be at"
         + " most 15 voters and 15 learners, and a new number is at most 100 above the greatest one"
-    case .noVoters: "The last voter cannot be removed"
-    case .notLearner: "Only a learner can become a voter; add it as a learner first"
+    case .noVoters: "The last voter cannot be removed or demoted"
+    case .notLearner:
+      "Only a learner can become a voter; this node is a voter already, or not a member"
     case .behind: "The learner is down, or has not caught up with the log yet; retry later"
     case .wouldStop: "Too few of the voters after this change are up: the cluster could stop"
     case .unchanged: "The requested state is already in effect"

@@ -69,7 +69,7 @@ extension APISchema {
         amount.described(
           "The hold's new total, including what was captured. Required unless "
             + "timeout_seconds is set")
-      case "force": boolean("Ignore all limits, and the states frozen and receive_only")
+      case "force": boolean("Ignore the accounts' limits, and the states frozen and receive_only")
       case "amount": amount.described("The amount; by default all that remains")
       case "floor":
         anyOf(
@@ -255,7 +255,8 @@ extension APISchema {
       case "dry_run": boolean("Report what would happen now, without recording anything")
       case "time":
         choice("Respond only when the timestamp has certainly passed (commit wait)", ["certain"])
-      case "currency": currency
+      case "currency" where path.hasPrefix("/v1/accounts/") || path == "/v1/movements": currency
+      case "currency": currency.described("Only results in this currency")
       case "account": Self.name
       case "prefix" where !isSearch: string("Only accounts with this prefix")
       case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")

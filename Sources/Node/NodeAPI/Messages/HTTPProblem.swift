@@ -206,7 +206,7 @@ extension HTTPProblem {
   static func listNotArray(_ noun: String) -> HTTPProblem {
     HTTPProblem(
       400, "body_not_array",
-      "The body is \(noun); send an array of payments, or one payment to POST /payment")
+      "The body is \(noun); send an array, even if it has only one element")
   }
 
   /// As many requests with many payments are in progress as the settings allow.
@@ -368,7 +368,7 @@ extension HTTPProblem {
       self.init(
         503, "read_unconfirmed",
         "No leader confirmed that this node is up to date: the cluster has no majority, or "
-          + "is electing a leader; retry, or pass consistency=local for this node's own state",
+          + "is electing a leader; retry, or read this node's own state with local consistency",
         retryAfterSeconds: max(seconds, 1))
     case .stopping:
       self.init(

@@ -35,7 +35,7 @@ final class RequestLog: Sendable {
   func answered(_ id: String, _ facts: RequestFacts, status: Int, nanoseconds: Int64, end: Int64) {
     let isNoted = status >= 400 && failures.withLock { $0.take(end) } != nil
     logger.log(
-      level: isNoted ? .info : .debug, "answered",
+      level: isNoted ? .info : .debug, "responded",
       metadata: [
         "request_id": "\(id)", "method": "\(facts.method)", "route": "\(facts.route)",
         "status": "\(status)", "microseconds": "\(nanoseconds / 1000)",

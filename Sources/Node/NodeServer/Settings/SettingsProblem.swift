@@ -32,7 +32,8 @@ package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible
   /// The error message for the operator.
   package var description: String {
     switch self {
-    case .unreadable(let path, let reason): "cannot read \(path): \(reason)"
+    case .unreadable(let path, let reason):
+      reason.hasPrefix("cannot ") ? reason : "cannot read \(path): \(reason)"
     case .inFile(let path, let line, let column, let reason): "\(path):\(line):\(column): \(reason)"
     case .unknownKey(let key, let nearest):
       "there is no setting \(key)" + (nearest.map { "; did you mean \($0)?" } ?? "")

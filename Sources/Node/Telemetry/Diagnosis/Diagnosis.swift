@@ -54,7 +54,9 @@ package struct Diagnosis {
       }
       if let reason = node.silence {
         let cure = node.isStarting ? "Wait until it has started." : "Start it, or replace it."
-        problem(.members, "it does not respond (\(reason))", cure)
+        let silent: String = "does not respond"
+        problem(
+          .members, "it " + (reason.hasPrefix(silent) ? reason : "\(silent) (\(reason))"), cure)
         continue
       }
       examineState(node)
@@ -159,11 +161,13 @@ package struct Diagnosis {
   private mutating func examineDamage(_ node: ExaminedNode) {
     if let count = node["scrub_damaged_segments"], count > 0 {
       problem(
-        .log, "\(Int(count)) segments are corrupted", "Keep the other nodes up; replace the disk.")
+        .log, "it has " + ReportText.count(Int(count), "corrupted segment"),
+        "Keep the other nodes up; replace the disk.")
     }
     if let count = node["results_lost_files"], count > 0 {
       problem(
-        .log, "\(Int(count)) files in results/ cannot be read, so some reads fail",
+        .log,
+        ReportText.count(Int(count), "file") + " in results/ cannot be read, so some reads fail",
         "The node restores them; keep the other nodes up.")
     }
     if let last = node["damage_last_timestamp_seconds"], last > 0, node.now - last < 7 * Self.day {
@@ -322,7 +326,7 @@ package struct Diagnosis {
           + ", a payment with a mistyped name or currency can create money",
         "Give the accounts that may be negative a floor, and run `syncpay policy strict`.")
     }
-    let cure = "Run `syncpay backup --incremental` every hour."
+    let cure = "Run `syncpay backup --incremental DIRECTORY` every hour."
     let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0
     let age = (nodes.map(\.now).max() ?? 0) - last
     if last == 0 {
