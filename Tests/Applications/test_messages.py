@@ -9,7 +9,7 @@ def test_the_examples_for_an_account_work_one_after_the_other(start):
     cluster = start(1)
     for command in "open", "show", "entries", "set", "block", "freeze", "close", "reopen":
         text = run(f"{BIN}/syncpay", "accounts", command, "--help")
-        example = re.search(r"Example: syncpay (.*?)\n\n", text, re.S)[1]
+        example = re.search(r"Example: syncpay (.*?)\n\n", text, re.DOTALL)[1]
         run(f"{BIN}/syncpay", *example.split(), f"--node={cluster.urls[0]}")
     account = cluster.ask("/v1/accounts/ann?currency=EUR").json()
     assert account["spending_limit"]["per"] == "day"

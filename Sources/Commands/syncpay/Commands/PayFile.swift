@@ -309,8 +309,7 @@ struct PayFile: Sendable {
     if tally.rejected > 0 { parts.append("\(tally.rejected) rejected") }
     if tally.refused > tally.rejected { parts.append("\(tally.refused - tally.rejected) refused") }
     if tally.undecided > 0 { parts.append("\(tally.undecided) undecided") }
-    let summary =
-      "\(tally.total) payment\(tally.total == 1 ? "" : "s"): " + parts.joined(separator: ", ") + "."
+    let summary = "\(tally.total) payments: " + parts.joined(separator: ", ") + "."
     if tally.outputError == 0 { tally.write(summary) } else { Terminal.note(summary) }
   }
 }
