@@ -9,9 +9,9 @@ source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
 require applications languages wheels
 use_programs quick
 
-# The first of these reads the source of its own version. The second expects a refusal after a
+# The first pattern is for tests that read their own version's source. The second expects a refusal after a
 # proxy's 413, which is a corrected result that the upgrade steps name.
-excluded='know_the_ledgers_codes or (long and list)'
+excluded='the_ledgers_codes or (long and list)'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
