@@ -203,12 +203,14 @@ def forge(name, source, copy, answers):
         )
         words = "'tenant' in USD opens with another balance"
     elif name in ("rule", "closing"):
-        # A count and a flag; no zone, and a closed day of three bytes; the rules.
+        # A count with flags; the eras and the last annotation; no zone, and a closed day of three
+        # bytes; the rules.
         facts = claims.items[1][1]
-        count, books, rules = facts[0], facts[1:6], facts[6:]
-        assert count > 127 and books[:2] == b"\0\1"
+        at = facts.index(b"\0\1", 1)
+        count, eras, books, rules = facts[0], facts[1:at], facts[at : at + 5], facts[at + 5 :]
+        assert count > 127 and bool(eras) == bool(count & 0x20)
         # One more rule: accounts.overdraft, number 9, is 0. Or no day is closed.
-        start = [count + 1, *books, 9, 0, 0] if name == "rule" else [count - 128]
+        start = [count + 1, *eras, *books, 9, 0, 0] if name == "rule" else [count - 128, *eras]
         claims.items[1] = HEAD, bytes(start) + rules
         words = "other rules"
     elif name == "hold_unknown":
