@@ -25,7 +25,7 @@ struct SettingsFile {
     do throws(FileError) {
       bytes = SavedText.utf8(try files.content(path, byteCountMax: byteCountMax))
     } catch {
-      throw .unreadable(path: path, reason: "\(error)")
+      throw .unreadable(reason: "\(error)")
     }
     var file = SettingsFile(path: path, bytes: bytes, scanner: JSONScanner(bytes.span.bytes))
     try file.check()

@@ -1,7 +1,7 @@
 /// Why a node's settings are invalid. The description says what the operator must correct.
 package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible {
   /// The file cannot be read.
-  case unreadable(path: String, reason: String)
+  case unreadable(reason: String)
   /// The file has invalid content at this position. Line and column count from 1.
   case inFile(path: String, line: Int, column: Int, reason: String)
   /// There is no setting with this name. `nearest`: the most similar name.
@@ -32,8 +32,7 @@ package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible
   /// The error message for the operator.
   package var description: String {
     switch self {
-    case .unreadable(let path, let reason):
-      reason.hasPrefix("cannot ") ? reason : "cannot read \(path): \(reason)"
+    case .unreadable(let reason): reason
     case .inFile(let path, let line, let column, let reason): "\(path):\(line):\(column): \(reason)"
     case .unknownKey(let key, let nearest):
       "there is no setting \(key)" + (nearest.map { "; did you mean \($0)?" } ?? "")
