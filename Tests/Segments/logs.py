@@ -203,12 +203,12 @@ def forge(name, source, copy, answers):
         )
         words = "'tenant' in USD opens with another balance"
     elif name in ("rule", "closing"):
-        # A count with flags; the eras and the last annotation; no zone, and a closed day of three
+        # A count with flags; no eras, and the last annotation; no zone, and a closed day of three
         # bytes; the rules.
         facts = claims.items[1][1]
-        at = facts.index(b"\0\1", 1)
+        at = next(end + 1 for end in range(2, len(facts)) if facts[end] < 128)
         count, eras, books, rules = facts[0], facts[1:at], facts[at : at + 5], facts[at + 5 :]
-        assert count > 127 and bool(eras) == bool(count & 0x20)
+        assert count > 127 and count & 0x20 and eras[0] == 0 and books[:2] == b"\0\1"
         # One more rule: accounts.overdraft, number 9, is 0. Or no day is closed.
         start = [count + 1, *eras, *books, 9, 0, 0] if name == "rule" else [count - 128, *eras]
         claims.items[1] = HEAD, bytes(start) + rules
