@@ -355,6 +355,21 @@ private let good = #"{"amount":150.75,"sender":"alice","receiver":"bob"}"#
     }
   }
 
+  @Test func `the response to a malformed HEAD has no body`() async throws {
+    try await withServer { port, _ in
+      let found = try await blocking { () -> [Int?] in
+        try [false, true].map { waitsForBody in
+          let connection = try #require(RawConnection(port: port))
+          connection.send(request("GET", "/ping"))
+          _ = connection.answer()
+          connection.send("HEAD /ping HTTP/1.1\r\nno colon\r\n\r\n")
+          return connection.answer(hasBody: waitsForBody)?.status
+        }
+      }
+      #expect(found == [400, nil])
+    }
+  }
+
   @Test func `a malformed request ends only its own connection`() async throws {
     try await withServer { port, _ in
       let status = try await blocking { () -> Int? in

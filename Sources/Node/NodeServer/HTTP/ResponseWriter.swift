@@ -7,7 +7,8 @@ import NodeAPI
 /// A response's header and the first piece of its body share one buffer, so a short response is one
 /// write and one TLS record. ``RequestHandler`` calls it directly. It stands before the parser in
 /// the pipeline, which accepts no plain bytes in that direction.
-final class ResponseWriter: ChannelOutboundHandler {
+final class ResponseWriter: ChannelDuplexHandler {
+  typealias InboundIn = ByteBuffer
   typealias OutboundIn = IOData
   typealias OutboundOut = IOData
 
@@ -19,6 +20,18 @@ final class ResponseWriter: ChannelOutboundHandler {
   /// A header that waits for the first piece of its body.
   private var head: ByteBuffer?
   private var isChunked: Bool = false
+  /// Whether the bytes since the last response begin with the method HEAD, or nil if none have
+  /// arrived. The parser does not report the method of a request that it refuses.
+  private(set) var isHeadRequest: Bool?
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    if isHeadRequest == nil {
+      isHeadRequest = unwrapInboundIn(data).withUnsafeReadableBytes {
+        $0.starts(with: "HEAD ".utf8)
+      }
+    }
+    context.fireChannelRead(data)
+  }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
@@ -58,7 +71,7 @@ final class ResponseWriter: ChannelOutboundHandler {
     add("Connection", connection)
     if isChunked { add("Transfer-Encoding", "chunked") }
     head.writeStaticString("\r\n")
-    (self.head, self.isChunked) = (head, isChunked)
+    (self.head, self.isChunked, isHeadRequest) = (head, isChunked, nil)
   }
 
   /// Writes a piece of the body.
