@@ -71,6 +71,7 @@ import Testing
       try #require(steps.flatMap { [$0.type, $0.type] } == made.map(\.type))
     }
     try compareOutcomes(pair, at: sequences)
+    try compareLookups(pair, at: sequences)
     let all = model.events.indices.suffix(3_000).map { EventSequence(UInt64($0 + 1)) }
     rejections = pair.ledger.rejections(at: all)
     for asked in [sequences, all].map({ $0.filter { model[$0]?.operation != nil } }) {
@@ -89,6 +90,23 @@ import Testing
       [Int($0.sequence.rawValue), Int(($0.rejection?.code ?? .applied).rawValue), $0.steps.count]
     }
     try #require(found == expected, "seed \(seed)")
+  }
+
+  /// Compares the rows that a look-up gets without files with the model, and returns their number.
+  @discardableResult
+  private func compareLookups(_ pair: borrowing LedgerAndModel, at sequences: [EventSequence])
+    throws -> Int
+  {
+    var count = 0
+    for sequence in sequences {
+      guard let event = pair.model[sequence], event.code == .applied, event.operation != nil,
+        var rows = pair.ledger.rows(of: .applied(sequence))
+      else { continue }
+      let lines = try rows.entries(of: sequence).map { ModelLedger.Line($0.entry) }
+      try #require(lines == event.lines)
+      count += 1
+    }
+    return count
   }
 
   /// Proves the outcomes of events, and compares them with the model.
@@ -173,6 +191,30 @@ import Testing
     let ended = pair.ledger.openResultsByteCount
     #expect(open > 10_000 && ended < 100)
     for _ in 0..<20 { try compareHistories(pair, &random) }
+  }
+
+  @Test func `a look-up needs no file for the accounts of a recent operation`() throws {
+    var pair = pair(seed: 5, IDFilesInMemory())
+    var batches = RandomBatches(seed: 5)
+    let log = LoggedRecords()
+    (pair.log, batches.refers) = (log, true)
+    pair.ledger.readOriginals(from: log)
+    try fill(&pair, &batches, to: 2_000, segmentOdds: .max)
+    let events = pair.model.events
+    let found = try compareLookups(pair, at: events.indices.map { EventSequence(UInt64($0 + 1)) })
+    let applied = events.filter { $0.code == .applied && $0.operation != nil }
+    #expect(found == applied.count { $0.lines.count <= 2 * GroupOperation.memberCountMax })
+  }
+
+  @Test func `a payment does not get the accounts of the one that took its slot`() throws {
+    var pair = pair(seed: 6, IDFilesInMemory())
+    try pair.apply(records([draft("first", "1", "a", "b", "USD")]))
+    for round in 0..<64 {
+      try pair.apply(
+        records((0..<1024).map { try draft("p-\(round)-\($0)", "1", "c", "d", "USD") }))
+    }
+    let found = try [1, 2, 65_537].map { try compareLookups(pair, at: [EventSequence($0)]) }
+    #expect(found == [0, 1, 1])
   }
 
   private func contents(_ files: IDFilesInMemory) -> [[UInt8]] {

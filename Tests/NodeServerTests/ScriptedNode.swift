@@ -66,11 +66,11 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
     }
   }
 
-  func lookup(_ id: TransactionID, _ consistency: ReadConsistency) async throws(ReadProblem) -> (
-    known: TransactionLookup, isPending: Bool
-  )? {
+  func lookup(_ id: TransactionID, _ consistency: ReadConsistency, withRows: Bool)
+    async throws(ReadProblem) -> FoundTransaction?
+  {
     if consistency == .linearizable { try await confirmReads() }
-    return known.map { ($0, isPending) }
+    return known.map { ($0, isPending, nil) }
   }
 
   func record(at sequence: EventSequence) async -> PaymentRecord? { logged.map(Self.record) }

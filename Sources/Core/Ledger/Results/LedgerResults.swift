@@ -25,6 +25,7 @@ struct LedgerResults: ~Copyable {
   var links = FlatStorage<SegmentLinks>()
   /// The rows of the open segment.
   var rows = OpenRows()
+  var recentPayments: RecentPayments = RecentPayments()
   /// The stretches of the open segment.
   var stretches: [TimeStretch] = []
   /// The running sums of the open segment's rejection rows. Only their entry count is meaningful.
@@ -160,6 +161,7 @@ extension LedgerState {
       isRestored || results.sealed.allSatisfy({ present.contains($0.events) })
     else { return false }
     (results.storage, evictsSteps) = (storage, isReadable)
+    if isReadable { results.recentPayments.enable() }
     return true
   }
 

@@ -32,6 +32,7 @@ extension LedgerState {
       let debited = post(.debit, amount, to: sender, sequence)
       let credited = post(.credit, amount, to: receiver, sequence)
       accumulator.mix(appliedWithSender: debited, receiver: credited)
+      results.recentPayments.add(sender: sender, receiver: receiver, at: sequence)
       transactions.insert(
         TransactionEntry(
           key: event.pointee.key, fingerprint: event.pointee.fingerprint, sequence: sequence,
@@ -206,6 +207,11 @@ extension LedgerState {
         cluster.bookings?.note(valueDate: day, at: sequence)
       }
       if results.isKept, event.isEnveloped { results.addApplied(overlay) }
+      if kind == .payment, !event.isEnveloped {
+        results.recentPayments.add(
+          sender: overlay.number(of: overlay.entries[0].slot),
+          receiver: overlay.number(of: overlay.entries[1].slot), at: sequence)
+      }
       if event.isEnveloped { addLeaf(Rejection(.applied), overlay, at: index, in: records) }
     }
     return outcome

@@ -93,7 +93,8 @@ extension NodeResources {
     let neighbours = [number - 1, number + 1].map {
       window.id(of: payment, ignored: ignored, inWindow: $0)
     }
-    for id in neighbours where (try? await ledger.lookup(id, .local))?.isPending == true {
+    for id in neighbours
+    where (try? await ledger.lookup(id, .local, withRows: false))?.isPending == true {
       return DerivedID(id: id, window: window)
     }
     // A payment from before the level was raised has an id without the ignored contents.

@@ -25,72 +25,37 @@ extension NodeResources {
   func withResults(_ logged: [DecidedOperation], for purpose: ReadPurpose)
     async throws(HTTPProblem) -> [DecidedOperation]
   {
-    let read = try await prepareResults(of: logged, for: purpose).read
-    return try await readFiles(for: purpose) { _ in try read() }
+    let rows: OperationRows = try await rows(of: logged, for: purpose)
+    return try await readFiles(for: purpose) { _ in try rows.completing(logged) }
   }
 
-  /// Visits the ledger for ``withResults(_:for:)``. `read` does the rest, and may wait for files.
-  /// With `withArchive`, the same visit takes the facts of all steps.
-  func prepareResults(
-    of logged: [DecidedOperation], for purpose: ReadPurpose, withArchive: Bool = false
-  ) async throws(HTTPProblem) -> (
-    read: @Sendable () throws -> [DecidedOperation], archive: StepArchive?,
-    lastAnnotation: EventSequence
-  ) {
+  /// Visits the ledger for the rows of operations. With `withArchive`, the same visit takes the
+  /// facts of all steps.
+  func rows(of logged: [DecidedOperation], for purpose: ReadPurpose, withArchive: Bool = false)
+    async throws(HTTPProblem) -> OperationRows
+  {
     let order = logged.indices.sorted { logged[$0].sequence < logged[$1].sequence }
     let moves = try await moves(
       of: logged, applied: order.filter { logged[$0].outcome == .applied }, for: purpose)
-    var positions: [AccountKey: [EntryPosition]] = [:]
-    for place in order {
-      for account in Set(moves[place].flatMap { [$0.sender, $0.receiver] }) {
-        positions[account, default: []].append(.sequence(logged[place].sequence))
+    var request: OperationRows.Request = OperationRows.Request()
+    for position in order {
+      if logged[position].outcome == .applied {
+        request.add(applied: logged[position].sequence, moves[position])
+      } else {
+        request.add(rejected: logged[position].sequence)
       }
     }
-    let rejected = order.filter { logged[$0].outcome != .applied }.map { logged[$0].sequence }
-    let areMany = moves.reduce(rejected.count) { $0 + 2 * $1.count } > Self.shortLookupCountMax
-    let results = try await withLedger(isLong: areMany) { [positions] ledger in
-      var histories: [AccountKey: AccountHistory] = [:]
-      for (account, places) in positions {
-        histories[account] = ledger.history(of: account, at: places)
-      }
-      return (
-        histories, ledger.rejections(at: rejected), withArchive ? ledger.stepArchive : nil,
-        ledger.cluster.lastAnnotation
-      )
+    return try await withLedger(isLong: request.count > Self.shortLookupCountMax) { [request] in
+      $0.rows(request, withArchive: withArchive)
     }
-    @Sendable func read() throws -> [DecidedOperation] {
-      var (histories, rejections, _, _) = results
-      var all = logged
-      for place in order.reversed() {
-        let sequence = all[place].sequence
-        if let brief = all[place].rejection {
-          all[place].outcome = .rejected(try rejections?.rejection(at: sequence) ?? brief)
-          continue
-        }
-        all[place].entries = []
-        // By account, the entries that no step has taken yet.
-        var made: [AccountKey: ArraySlice<Entry>] = [:]
-        for (sender, receiver) in moves[place] {
-          for account in [sender, receiver] {
-            if made[account] == nil {
-              made[account] = try histories[account]?.entries(of: sequence)[...]
-            }
-            guard let entry = made[account]?.popFirst() else { throw DerivedFileProblem.damaged }
-            all[place].entries.append(NamedEntry(entry, sender: sender, receiver: receiver))
-          }
-        }
-      }
-      return all
-    }
-    return (read, results.2, results.3)
   }
 
   /// Returns the accounts of the steps of each operation. `applied` is the places of those that
   /// have any, in the order of the log.
   private func moves(
     of logged: [DecidedOperation], applied: [Int], for purpose: ReadPurpose
-  ) async throws(HTTPProblem) -> [[(sender: AccountKey, receiver: AccountKey)]] {
-    var moves = [[(sender: AccountKey, receiver: AccountKey)]](repeating: [], count: logged.count)
+  ) async throws(HTTPProblem) -> [[PostingAccounts]] {
+    var moves = [[PostingAccounts]](repeating: [], count: logged.count)
     var unnamed: [Int] = []
     for place in applied {
       let operation = logged[place].operation
@@ -121,5 +86,22 @@ extension NodeResources {
       records[place].amountMinorUnits = decided.entries.first?.entry.minorUnits ?? 0
     }
     return records
+  }
+}
+
+extension OperationRows {
+  /// Returns the requested operations with their entries or their whole rejections. This may wait
+  /// for files.
+  func completing(_ logged: [DecidedOperation]) throws -> [DecidedOperation] {
+    var (rows, all): (OperationRows, [DecidedOperation]) = (self, logged)
+    for position in all.indices.sorted(by: { logged[$0].sequence > logged[$1].sequence }) {
+      let sequence: EventSequence = all[position].sequence
+      if let brief = all[position].rejection {
+        all[position].outcome = .rejected(try rows.rejections?.rejection(at: sequence) ?? brief)
+      } else {
+        all[position].entries = try rows.entries(of: sequence)
+      }
+    }
+    return all
   }
 }

@@ -12,36 +12,44 @@ extension Endpoint {
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id: TransactionID = try TransactionID(given: request.name)
     let consistency: ReadConsistency = try request.query.consistency()
-    guard let found = try await node.lookup(id, for: request.party, consistency),
+    guard let found = try await node.lookup(id, for: request.party, consistency, withRows: true),
       found.known != .unknown || !found.isPending
     else { throw .operationInDoubt(id) }
     guard let known = KnownOutcome(found.known) else {
       throw .transactionUnknown(id.text, consistency)
     }
-    return try await node.answer(about: known, id, to: request.party, consistency)
+    return try await node.answer(about: known, id, to: request.party, consistency, rows: found.rows)
   }
 }
 
 extension NodeResources {
   /// Returns the response to a look-up of an operation that the ledger has decided.
   ///
-  /// Only the operation's record names its accounts, so one job reads that before the ledger can be
-  /// asked for their rows. A second job reads the results and writes the JSON.
+  /// With the `rows` from the visit that found the id, one job reads the files and writes the JSON.
+  /// Without them, an earlier job reads the record for its accounts. So does one for a party with
+  /// limited permissions, which must learn nothing before those are checked.
   func answer(
     about known: KnownOutcome, _ id: TransactionID, to party: RequestParty,
-    _ consistency: ReadConsistency
+    _ consistency: ReadConsistency, rows given: OperationRows? = nil
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let (logged, hidden) = try await operation(at: known.sequence, id, for: party, consistency)
-    var brief: DecidedOperation = DecidedOperation(logged.operation, known)
-    brief.place = logged.place
-    let isLong: Bool = logged.operation.content.stepCountMax > ShortRequest.stepCountMax
-    let (read, archive, lastAnnotation) = try await offLoop(if: isLong) {
-      () async throws(HTTPProblem) in
-      try await prepareResults(of: [brief], for: .shortRequest, withArchive: known.code == .applied)
+    let (rows, record, hidden): (OperationRows, DecidedOperation?, HiddenParts)
+    if let given, !party.isLimited {
+      (rows, record, hidden) = (given, nil, HiddenParts())
+    } else {
+      let read = try await operation(at: known.sequence, id, for: party, consistency)
+      (record, hidden) = (read.logged, read.hidden)
+      let isLong: Bool = read.logged.operation.content.stepCountMax > ShortRequest.stepCountMax
+      rows = try await offLoop(if: isLong && given == nil) { () async throws(HTTPProblem) in
+        if let given { return given }
+        return try await self.rows(
+          of: [DecidedOperation(read.logged.operation, known)], for: .shortRequest,
+          withArchive: known.code == .applied)
+      }
     }
     let annotations: StoredAnnotations? =
-      known.code == .applied && known.sequence < lastAnnotation
-      ? await books?.annotations(of: known.sequence, through: lastAnnotation) : StoredAnnotations()
+      known.code == .applied && known.sequence < rows.lastAnnotation
+      ? await books?.annotations(of: known.sequence, through: rows.lastAnnotation)
+      : StoredAnnotations()
     @Sendable func respond(_ decided: DecidedOperation, _ refunded: [(NamedEntry, Int128)])
       -> HTTPAnswer
     {
@@ -51,16 +59,20 @@ extension NodeResources {
         to: &json)
       return HTTPAnswer(200, json.bytes)
     }
-    guard let archive else {
-      let found: [DecidedOperation] = try await readFiles(for: .shortRequest) { _ in try read() }
-      // The response is correct without the account at fault.
-      let named = (try? await accounts.withAttempts(found, for: .shortRequest)) ?? found
-      return respond(named[0], [])
+    let (decided, response) = try await readFiles(for: .shortRequest) {
+      reader -> (DecidedOperation, HTTPAnswer?) in
+      let logged: DecidedOperation = try record ?? reader.operation(at: known.sequence)
+      var brief: DecidedOperation = DecidedOperation(logged.operation, known)
+      brief.place = logged.place
+      let decided: DecidedOperation = try rows.completing([brief])[0]
+      guard decided.attemptedNames.isEmpty else { return (decided, nil) }
+      let refunded = try rows.archive?.refunded(of: decided.refundableSteps(hiding: hidden))
+      return (decided, respond(decided, refunded ?? []))
     }
-    return try await readFiles(for: .shortRequest) { _ in
-      let decided: DecidedOperation = try read()[0]
-      return respond(decided, try archive.refunded(of: decided.refundableSteps(hiding: hidden)))
-    }
+    if let response { return response }
+    // The response is correct without the account at fault.
+    let named = try? await accounts.withAttempts([decided], for: .shortRequest)
+    return respond(named?[0] ?? decided, [])
   }
 
   /// Reads what else a look-up says of operations. Returns a function that writes one of them.

@@ -107,14 +107,17 @@ extension NodeResources {
   /// A party that may know only some accounts waits for the outcome of a pending payment, because
   /// only the log shows whose it is.
   func lookup(
-    _ id: TransactionID, for party: RequestParty, _ wanted: ReadConsistency = .local
-  ) async throws(HTTPProblem) -> (known: TransactionLookup, isPending: Bool)? {
+    _ id: TransactionID, for party: RequestParty, _ wanted: ReadConsistency = .local,
+    withRows: Bool = false
+  ) async throws(HTTPProblem) -> FoundTransaction? {
     let deadline = ContinuousClock.now + .nanoseconds(Authenticator.leaderlessNanosecondsMax)
     var consistency: ReadConsistency = wanted
     while true {
       defer { consistency = .local }
-      let found: (known: TransactionLookup, isPending: Bool)?
-      do throws(ReadProblem) { found = try await ledger.lookup(id, consistency) } catch {
+      let found: FoundTransaction?
+      do throws(ReadProblem) {
+        found = try await ledger.lookup(id, consistency, withRows: withRows)
+      } catch {
         throw HTTPProblem(error)
       }
       guard party.isLimited, found?.known == .unknown, found?.isPending == true else {

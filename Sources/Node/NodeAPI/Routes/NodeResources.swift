@@ -145,6 +145,12 @@ extension PaymentResource {
   }
 }
 
+/// The result of a look-up by id. It has the operation's `rows` if they were requested, and if the
+/// ledger could find them without files.
+package typealias FoundTransaction = (
+  known: TransactionLookup, isPending: Bool, rows: OperationRows?
+)
+
 /// Reads payments and balances.
 package protocol LedgerResource: Sendable {
   /// Waits until this node's ledger is at least as new as it was anywhere when the call was made.
@@ -163,8 +169,8 @@ package protocol LedgerResource: Sendable {
   /// instant. Nil if the node cannot look it up. Throws if too many look-ups wait for files, or if
   /// a linearizable one is not confirmed.
   func lookup(
-    _ id: TransactionID, _ consistency: ReadConsistency
-  ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)?
+    _ id: TransactionID, _ consistency: ReadConsistency, withRows: Bool
+  ) async throws(ReadProblem) -> FoundTransaction?
 
   /// The payment with this sequence; nil if the log cannot be read, or if the event is not a
   /// payment.

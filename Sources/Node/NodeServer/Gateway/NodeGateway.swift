@@ -171,9 +171,11 @@ final class NodeGateway: PaymentResource, LedgerResource {
   }
 
   func lookup(
-    _ id: TransactionID, _ consistency: ReadConsistency
-  ) async throws(ReadProblem) -> (known: TransactionLookup, isPending: Bool)? {
-    do { return try await core.lookup(id, consistency, problem: problem) } catch let problem
+    _ id: TransactionID, _ consistency: ReadConsistency, withRows: Bool
+  ) async throws(ReadProblem) -> FoundTransaction? {
+    do {
+      return try await core.lookup(id, consistency, withRows: withRows, problem: problem)
+    } catch let problem
       as ReadProblem
     {
       throw problem

@@ -254,25 +254,30 @@ final class DriverLoop: @unchecked Sendable {
   /// payment that is applied between the two look-ups would be found in neither.
   /// `problem` returns the error for a read that is not granted.
   func lookup(
-    _ id: TransactionID, _ consistency: ReadConsistency,
+    _ id: TransactionID, _ consistency: ReadConsistency, withRows: Bool,
     problem: @escaping @Sendable (ReadResult) -> ReadProblem?
-  ) async throws -> (known: TransactionLookup, isPending: Bool) {
-    let promise = loop.makePromise(of: (PendingLookup, FromMemory<TransactionLookup>).self)
+  ) async throws -> FoundTransaction {
+    let promise = loop.makePromise(
+      of: (PendingLookup, FromMemory<TransactionLookup>, OperationRows?).self)
     confirm(consistency) { result in
       if let error = problem(result) { return promise.fail(error) }
       let pending = self.driver.pendingLookup(id)
-      self.read { (pending, $0.recallLookup(id)) }.cascade(to: promise)
+      self.read { ledger in
+        let recalled: FromMemory<TransactionLookup> = ledger.recallLookup(id)
+        guard withRows, case .known(let known) = recalled else { return (pending, recalled, nil) }
+        return (pending, recalled, ledger.rows(of: known))
+      }.cascade(to: promise)
     }
-    let (pending, recalled) = try await promise.futureResult.get()
+    let (pending, recalled, rows) = try await promise.futureResult.get()
     let known =
       switch recalled {
       case .known(let known): known
       case .search(let search): try await lookup(search)
       }
-    guard known == .unknown else { return (known, false) }
+    guard known == .unknown else { return (known, false, rows) }
     switch pending {
-    case .known(let isPending): return (known, isPending)
-    case .search(let search): return (known, try await environment.stages.lookup(search))
+    case .known(let isPending): return (known, isPending, nil)
+    case .search(let search): return (known, try await environment.stages.lookup(search), nil)
     }
   }
 
