@@ -106,6 +106,29 @@ import Testing
     }
   }
 
+  @Test func `the small batches of a frame are opened together, up to the first damaged one`() {
+    var leader = SampleLeader()
+    let batches = (0..<70).map { leader.batch([UInt8](repeating: $0, count: 20), count: 1) }
+    var (whole, ranges) = ([UInt8](), [Range<Int>]())
+    for batch in batches {
+      whole += [0, 0, 0, 0] + batch.bytes
+      ranges.append(whole.count - batch.bytes.count..<whole.count)
+    }
+    var opener = BatchOpener()
+    let all = opener.openSmall(ranges, of: whole.span.bytes, recordsByteCountMax: .max)
+    #expect(all.map(\.bytes) == batches.map(\.bytes) && all.map(\.leaves) == batches.map(\.leaves))
+    #expect(all.map(\.records) == batches.map(\.records))
+    let limit = 5 * batches[0].records.count
+    let limited = opener.openSmall(ranges, of: whole.span.bytes, recordsByteCountMax: limit)
+    #expect(limited.count == 5)
+    for byte in 0..<(ranges.map(\.count).min() ?? 0) {
+      var frame = whole
+      frame[ranges[byte % 70].lowerBound + byte] ^= 1
+      let opened = opener.openSmall(ranges, of: frame.span.bytes, recordsByteCountMax: .max)
+      #expect(opened.count == byte % 70, "byte \(byte)")
+    }
+  }
+
   /// A changed byte fails the checksum of its frame. These frames are valid.
   @Test(arguments: 0..<18, [(8, 300), (16, 300), (16, 1), (8, 3)])
   func `other records under a batch's hash are refused, wherever it is in a group`(

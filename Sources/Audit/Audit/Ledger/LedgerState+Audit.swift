@@ -20,13 +20,16 @@ extension LedgerState {
 
   /// Number of the newest ids with which a report begins.
   static var recentIDCountDefault: Int { 1 << 18 }
+  /// A report on so many events keeps all ids from the start. That takes little memory, whereas
+  /// starting over would repeat a large part of the work.
+  private static var mediumEventCounts: ClosedRange<UInt64> { 1 << 18...1 << 21 }
 
   /// Creates the empty ledger with which a report on about `eventCount` events begins. It keeps
   /// only the newest ids (<doc:0003-reports-begin-with-the-newest-ids-only>).
   init(for eventCount: UInt64, recentIDCount: Int, in files: some LogFileSystem) {
     self.init(seed: files.hashSeed)
     spillSteps(to: TemporaryIDFiles(files))
-    keep(onlyNewest: recentIDCount)
+    keep(onlyNewest: Self.mediumEventCounts.contains(eventCount) ? Int(eventCount) : recentIDCount)
     reserve(eventCount)
   }
 

@@ -11,7 +11,9 @@ package struct BatchPlace: Hashable, Sendable {
   let segment: Int
   /// Byte offset of the batch header in the file.
   let offset: Int
+}
 
+extension BatchPlace {
   init(_ header: BatchHeader, segment: Int, offset: Int) {
     (hash, term, firstSequence) = (header.hash, header.term, header.firstSequence)
     (self.segment, self.offset) = (segment, offset)
@@ -36,21 +38,32 @@ struct BatchPlaces: Sendable {
     /// Where the batches are in the file.
     var bytes: Range<Int>
     var last: BatchPlace
+    /// Covers the fields of the positions that the chain of hashes does not repeat.
+    var checksum: UInt64
 
-    /// The positions of its batches; empty if their headers have changed.
+    static func checksum(_ earlier: UInt64, adding place: BatchPlace) -> UInt64 {
+      let factor: UInt64 = 0x9e37_79b9_7f4a_7c15
+      return (earlier &* factor &+ place.term.rawValue) &* factor &+ place.firstSequence.rawValue
+    }
+
+    /// The positions of its batches; empty if they have changed. The survey has checked the
+    /// headers, so they are not hashed again.
     func read() -> [BatchPlace] {
       segment.bytes.withBytes(needing: bytes) { span in
         var places: [BatchPlace] = []
-        var (offset, headers) = (bytes.lowerBound, AdjacentHeaders())
-        while offset < bytes.upperBound,
-          let header = try? headers.decode(
-            at: offset, in: span.extracting(first: bytes.upperBound)),
+        places.reserveCapacity(Self.countMax)
+        var (offset, sum): (Int, UInt64) = (bytes.lowerBound, 0)
+        while let header = BatchHeader.statedIdentity(
+          at: offset, in: span.extracting(first: bytes.upperBound)),
           places.last.map({ $0.hash == header.previousHash }) ?? true
         {
-          places.append(BatchPlace(header, segment: last.segment, offset: offset))
-          offset += header.batchByteCount
+          let place: BatchPlace = BatchPlace(
+            hash: header.hash, term: header.term, firstSequence: header.firstSequence,
+            segment: last.segment, offset: offset)
+          places.append(place)
+          (offset, sum) = (offset + header.batchByteCount, Self.checksum(sum, adding: place))
         }
-        return places.last == last ? places : []
+        return places.last == last && sum == checksum ? places : []
       }
     }
   }
@@ -82,11 +95,12 @@ struct BatchPlaces: Sendable {
     {
       runs[runs.count - 1].bytes = run.bytes.lowerBound..<end
       runs[runs.count - 1].last = place
+      runs[runs.count - 1].checksum = Run.checksum(run.checksum, adding: place)
     } else {
       runs.append(
         Run(
           first: count, firstSequence: place.firstSequence, segment: segment,
-          bytes: place.offset..<end, last: place))
+          bytes: place.offset..<end, last: place, checksum: Run.checksum(0, adding: place)))
     }
     count += 1
     if newest.count == 2 * heldCount { newest.removeFirst(heldCount) }

@@ -219,9 +219,19 @@ extension PeerFrame {
     var batches: [Batch] = []
     batches.reserveCapacity(count)
     var recordsByteCount = 0
-    for offset in 0..<count {
-      let length = Int(try reader.integer(UInt32.self, in: bytes))
-      let batch = try opener.open(try reader.array(length, in: bytes))
+    var ranges: [Range<Int>] = []
+    for _ in 0..<count {
+      ranges.append(try reader.skip(Int(try reader.integer(UInt32.self, in: bytes))))
+    }
+    // A node that catches up gets enough small batches to fill the lanes of the hash function.
+    let small: [Batch] =
+      count < 4
+      ? []
+      : opener.openSmall(ranges, of: bytes, recordsByteCountMax: AppendParts.recordsByteCountMax)
+    for (offset, range) in ranges.enumerated() {
+      let batch =
+        offset < small.count
+        ? small[offset] : try opener.open(bytes.extracting(range).withUnsafeBytes { Array($0) })
       recordsByteCount += batch.header.recordsByteCount
       guard batch.header.index.rawValue == previous.rawValue &+ UInt64(offset) &+ 1,
         recordsByteCount <= AppendParts.recordsByteCountMax

@@ -186,6 +186,39 @@ package struct BatchOpener: ~Copyable {
     return lastBatch(header, bytes: bytes)
   }
 
+  /// Opens the batches in these ranges of a peer's frame together. It stops before the first that
+  /// is invalid or has many events, and before their records exceed `recordsByteCountMax`.
+  package mutating func openSmall(
+    _ ranges: [Range<Int>], of frame: borrowing RawSpan, recordsByteCountMax: Int
+  ) -> [Batch] {
+    var (joined, count, room): ([UInt8], Int, Int) = ([], 0, recordsByteCountMax)
+    for range in ranges {
+      guard let stated = BatchHeader.decodeUnchecked(at: 0, in: frame.extracting(range)),
+        stated.batchByteCount == range.count, stated.count < BatchesAhead.eventCountMin,
+        stated.recordsByteCount <= room
+      else { break }
+      frame.extracting(range).withUnsafeBytes { joined.append(contentsOf: $0) }
+      (count, room) = (count + 1, room - stated.recordsByteCount)
+    }
+    // The group recognizes batches by their addresses, so it must not outlive their bytes.
+    var group: BatchesAhead = BatchesAhead(countMax: [Digest256Hasher].countMax)
+    var (headers, offset): (AdjacentHeaders, Int) = (AdjacentHeaders(), 0)
+    var batches: [Batch] = []
+    while batches.count < count,
+      let header = try? headers.decode(at: offset, in: joined.span.bytes),
+      let opened = group.take(
+        header, from: joined.span.bytes.extracting(droppingFirst: offset), &decompressor,
+        &verifiedLeaves)
+    {
+      batches.append(
+        Batch(
+          header: header, bytes: Array(joined[offset..<offset + header.batchByteCount]),
+          records: opened.records, leaves: group.leaves(of: opened)))
+      offset += header.batchByteCount
+    }
+    return batches
+  }
+
   /// The batch of the last ``decode(_:batch:)``, which has these bytes.
   func lastBatch(_ header: BatchHeader, bytes: [UInt8]) -> Batch {
     var records: [UInt8] = []

@@ -249,6 +249,19 @@ extension BatchHeader {
     }
   }
 
+  /// Returns the fields that identify the batch at `offset`. None of them is verified.
+  package static func statedIdentity(at offset: Int, in bytes: borrowing RawSpan) -> (
+    hash: Digest256, previousHash: Digest256, term: Term, firstSequence: EventSequence,
+    batchByteCount: Int
+  )? {
+    guard let outline = Outline(at: offset, in: bytes) else { return nil }
+    let header: RawSpan = bytes.extracting(offset..<offset + byteCount)
+    return (
+      header[Field.hash], header[Field.previousHash], header[Field.term],
+      header[Field.firstSequence], outline.batchByteCount
+    )
+  }
+
   /// Reads the header at `offset` and verifies its limits, but not its check. The caller must
   /// verify the check, or open the batch and compare its hash with a known one.
   package static func decodeUnchecked(at offset: Int, in bytes: borrowing RawSpan) -> BatchHeader? {

@@ -14,6 +14,8 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
 
   /// Number of groups that another thread may prepare ahead.
   private static var aheadGroupCount: Int { 4 }
+  /// Most elements of a group. More small ones would leave the processor's cache before their turn.
+  private static var groupCountMax: Int { 1024 }
   /// Number of groups that may be ready.
   private var readyCountMax: Int { files.aheadByteCount > 0 ? Self.aheadGroupCount : 1 }
 
@@ -94,7 +96,8 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
       guard let (element, added) = prepare() else { return (group, true) }
       group.append(element)
       byteCount += added
-    } while byteCount < files.aheadByteCount || group.count < groupCountMin
+    } while byteCount < files.aheadByteCount && group.count < Self.groupCountMax
+      || group.count < groupCountMin
     return (group, false)
   }
 }

@@ -3,10 +3,10 @@ import Bytes
 /// What recovery finds in a segment's file.
 enum RecoveryStep: Sendable {
   /// A verified batch that begins at `offset`; the batch itself only if a visitor receives it.
-  case batch(BatchHeader, offset: Int, Batch?)
+  indirect case batch(BatchHeader, offset: Int, Batch?)
   /// The end: the summary of the whole batches, the footer's evidence, and the fault if the file
   /// does not end after a whole frame.
-  case end(SegmentSummary, SegmentEvidence?, SegmentFault?)
+  indirect case end(SegmentSummary, SegmentEvidence?, SegmentFault?)
 }
 
 /// Verifies a segment's batches one after the other, ahead of the ledger that applies them.
