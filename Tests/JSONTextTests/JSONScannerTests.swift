@@ -193,7 +193,7 @@ struct Pull {
 
   @Test func `an error is one sentence with the position`() {
     let error = JSONError(.trailingComma, at: 6)
-    #expect(error.sentence == "Nothing follows this comma; omit it, at byte 7.")
+    #expect(error.sentence == "Nothing follows this comma; omit it (at byte 7).")
   }
 }
 

@@ -18,7 +18,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     case .rejected(let event): "\(event.error ?? "rejected") (\(event.code))"
     case .refused(_, let code, let message): "\(message) (\(code))"
     case .inDoubt(let id, let cause): "\(id) may or may not have been applied: \(cause)."
-    case .unavailable(let cause): "no node responded: \(cause)."
+    case .unavailable(let cause): "no node could serve the request: \(cause)."
     case .invalidOptions(let sentence): sentence
     }
   }

@@ -70,10 +70,7 @@ struct StatementCommand: ParsableCommand {
       statement = found
     }
     Terminal.endProgress()
-    if log.tailCount > 0 {
-      Terminal.complain(
-        "note: batches that may not be committed are omitted (\(log.tailCount)).")
-    }
+    log.noteOmittedBatches()
     if statement?.logEnd != nil {
       Terminal.complain(
         "note: the log ends at \(TimeText.text(nanoseconds: end.time)), "
@@ -92,5 +89,13 @@ struct StatementCommand: ParsableCommand {
       Terminal.complain(error.description)
       throw ExitCode(AuditStatus.fault)
     }
+  }
+}
+
+extension AgreedLog {
+  /// Tells the user if a report ends before the last batches of the log.
+  func noteOmittedBatches() {
+    guard tailCount > 0 else { return }
+    Terminal.complain("note: batches that may not be committed are omitted (\(tailCount)).")
   }
 }

@@ -33,10 +33,7 @@ struct TrialBalanceCommand: ParsableCommand {
         depth: options.depth, currency: options.currency)
     }
     Terminal.endProgress()
-    if log.tailCount > 0 {
-      Terminal.complain(
-        "note: batches that may not be committed are omitted (\(log.tailCount)).")
-    }
+    log.noteOmittedBatches()
     guard var balance else {
       throw ValidationError(
         "\(options.currency ?? "") is neither an ISO 4217 currency nor defined in this log.")

@@ -182,6 +182,9 @@ struct VerifyCommand: ParsableCommand {
     Terminal.endProgress()
     report.elapsed = ContinuousClock.now - start
     try shared.text.write(report, as: shared.format)
+    if report.status == .unreadable {
+      Terminal.complain("some files could not be read; the report names them.")
+    }
     if report.status != .intact { throw ExitCode(report.status.rawValue) }
   }
 }

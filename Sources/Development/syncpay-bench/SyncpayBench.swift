@@ -10,7 +10,9 @@ struct SyncpayBench: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "syncpay-bench",
     abstract: "Measure payments, reads, failover, restarts and audits.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench http --nodes 3",
+      """
       Every report states the machine, the commit, the build mode, the settings and the seed, \
       because figures mean nothing without them. Only optimized builds give valid figures; a \
       quick or a debug build runs only with --toy.
@@ -36,6 +38,7 @@ struct SyncpayBench: AsyncParsableCommand {
         syncpay-bench audit --events 100000000
         syncpay-bench lookup --directory /var/lib/syncpay
       """,
+      page: "Benchmarks"),
     version: CommandLineTool.version(of: "syncpay-bench"),
     subcommands: [
       CheckoutsCommand.self,

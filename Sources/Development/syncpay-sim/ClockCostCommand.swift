@@ -12,7 +12,9 @@ struct ClockCostCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "clock-cost",
     abstract: "Show the cost of clock accuracy for poll intervals and sample counts.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-sim clock-cost",
+      """
       For each network, interval and number of samples, several clocks run with three correct \
       servers, with seeds from 1. The output shows the error (rms and maximum after the first \
       hour), the median bound, and the datagrams and processor time per hour. The processor time \
@@ -21,7 +23,8 @@ struct ClockCostCommand: ParsableCommand {
 
       Networks: lan (0.05 ms each way, 0.02 ms of jitter), wan (10 ms, 2 ms), internet (40 ms, 10 \
       ms; the way back takes 20 ms longer).
-      """)
+      """,
+      page: "HowToChange"))
 
   private static let settlingSeconds: Int64 = 3600
 

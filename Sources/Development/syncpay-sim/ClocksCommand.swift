@@ -10,7 +10,9 @@ struct ClocksCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "clocks",
     abstract: "Test a node's clock with simulated time servers, where true time is known.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-sim clocks --seeds 1..100",
+      """
       Each seed is one clock that runs for some hours: the same code as in a node, with a \
       simulated oscillator and network. Every second its time is compared with true time, which \
       must lie inside the error bound.
@@ -28,7 +30,8 @@ struct ClocksCommand: AsyncParsableCommand {
       tenth of the time there are no answers at all.
 
       Exit status: 0 all limits were met, 1 a limit was not met, 64 invalid options.
-      """)
+      """,
+      page: "HowToChange"))
 
   /// The simulated environment of the clocks.
   enum WorldKind: String, CaseIterable, ExpressibleByArgument {

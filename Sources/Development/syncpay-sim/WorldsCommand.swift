@@ -9,7 +9,9 @@ struct WorldsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "worlds",
     abstract: "Run whole clusters in simulation, and check every guarantee continuously.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-sim worlds --seed 42",
+      """
       The seed determines everything: cluster, options, clients, faults. The same seed gives the \
       same world on every machine. A failure prints its seed, and writes a directory for people \
       and for syncpay-audit.
@@ -20,7 +22,8 @@ struct WorldsCommand: AsyncParsableCommand {
         syncpay-sim --seed 42 --trace
         syncpay-sim --seeds 1..300
         syncpay-sim --seeds 1..200 --canary fsync-skipped
-      """)
+      """,
+      page: "HowToChange"))
 
   @Option(help: "Run the world of this seed and report the result.")
   var seed: UInt64?

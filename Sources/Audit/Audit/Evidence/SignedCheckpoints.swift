@@ -359,7 +359,7 @@ extension EvidenceError {
       "this receipt does not prove its outcome: that part was removed or changed, so it may hide a "
         + "rejection"
     case .notConsistent: "it does not prove that the older log is a prefix of the newer one"
-    case .unreadable: "it cannot be read as text"
+    case .unreadable: "the file is missing, unreadable or not a text file; check its path"
     case .malformedSuccession: "it is not a file of signed membership changes"
     case .outOfDate:
       "the trust policy is out of date: the members have changed since, and no signed "

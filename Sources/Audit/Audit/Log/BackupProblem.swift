@@ -4,6 +4,8 @@ package import SegmentLog
 package enum BackupProblem: Error, Sendable {
   /// The target directory (of a backup or a restore) already exists and is not empty.
   case taken(String)
+  /// The target directory of a new backup already contains a backup.
+  case hasBackup(String)
   /// The target path is a file or a dangling symbolic link.
   case notADirectory(String)
   /// The given directory name is empty.
@@ -42,6 +44,9 @@ package enum BackupProblem: Error, Sendable {
   package var sentence: String {
     switch self {
     case .taken(let path): "\(path) already exists and is not empty: specify another directory."
+    case .hasBackup(let path):
+      "\(path) already exists and is not empty: pass --incremental to extend the backup in it, or "
+        + "specify another directory."
     case .notADirectory(let path):
       "\(path) exists and is not a directory. It was not changed. Specify another name."
     case .unnamed: "the name of the directory is empty."
@@ -85,7 +90,7 @@ package enum BackupProblem: Error, Sendable {
   package var leavesCopyUsable: Bool {
     switch self {
     case .notTheKey, .notAMember, .numberTaken, .unreachable: true
-    case .taken, .notADirectory, .unnamed, .unfinished, .changed, .missing, .unproven,
+    case .taken, .hasBackup, .notADirectory, .unnamed, .unfinished, .changed, .missing, .unproven,
       .newerVersion, .notReached, .reopens, .sandbox, .audit, .log:
       false
     }

@@ -59,7 +59,7 @@ public struct JSONError: Error, Hashable, Sendable {
   }
 
   /// One sentence for people. The position in it counts from 1.
-  public var sentence: String { "\(explanation), at byte \(offset + 1)." }
+  public var sentence: String { "\(explanation) (at byte \(offset + 1))." }
 
   /// The error and how to correct it, without the position.
   public var explanation: String {

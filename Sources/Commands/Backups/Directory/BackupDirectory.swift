@@ -18,7 +18,12 @@ package struct BackupDirectory<Files: LogFileSystem> {
   /// anything else exists at `path`.
   package init(making path: String, in files: Files) throws(BackupProblem) {
     self.files = files
-    making = try PartialDirectory(path, in: files)
+    do { making = try PartialDirectory(path, in: files) } catch {
+      guard case .taken(let path) = error,
+        (try? files.list(path))?.contains(BackupLayout.listName) == true
+      else { throw error }
+      throw .hasBackup(path)
+    }
     let log = "\(making.partial)/\(BackupLayout.logName)"
     isResumed = try backing { () throws(FileError) in
       try files.createDirectory(log)

@@ -107,6 +107,6 @@ package struct OperatorClient: Sendable {
     }
     let reasons = answers.map { "\(nodes[$0.position].name): \($0.reason)" }
     throw CommandFailure(
-      .unreachable, "no node responded: " + reasons.joined(separator: "; ") + ".")
+      .unreachable, "no node could serve the request: " + reasons.joined(separator: "; ") + ".")
   }
 }

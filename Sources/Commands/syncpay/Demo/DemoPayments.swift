@@ -148,7 +148,7 @@ struct DemoStress: OperatorCommand {
       show(report, figures, narrator)
       narrator.check(
         report.acknowledged.count == payments,
-        "\(report.acknowledged.count) of \(payments) payments acknowledged")
+        "\(report.acknowledged.count) of \(ReportText.count(payments, "payment")) acknowledged")
       let cents = (0..<payments).reduce(0) { $0 + DemoLoad.cents($1) }
       narrator.check(
         report.total == MoneySum(cents: cents), "together \(report.total), as planned")

@@ -44,7 +44,7 @@ struct Relay<Target: RelayTarget> {
       } catch let error as RelayDelay {
         delay = error
       } catch ClientError.unavailable(let cause) {
-        delay = RelayDelay(reason: "no node responded: \(cause)")
+        delay = RelayDelay(reason: "no node could serve the request: \(cause)")
       } catch ClientError.refused(401...403, _, _) where ReloadSignal.isPending {
         continue
       } catch ClientError.refused(_, let code, let message)

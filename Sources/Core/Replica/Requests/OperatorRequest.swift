@@ -113,8 +113,8 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
         + "members must be upgraded and running"
     case .otherMember: "A node generates its own keys: send the request to that node"
     case .accessInvalid:
-      "The change is not possible: an API key needs a principal with rules, only an "
-        + "existing key can be revoked, and there can be at most \(AccessTable.countMax) keys "
+      "The change is not possible. To revoke an API key, check its id with syncpay keys list. A "
+        + "new key needs a principal with rules, and the limit is \(AccessTable.countMax) keys "
         + "and as many principals"
     }
   }

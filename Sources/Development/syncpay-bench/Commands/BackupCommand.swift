@@ -1,16 +1,20 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench backup`.
 struct BackupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "backup",
     abstract: "Measure a backup to a bucket, its increments, its audit and its restore.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench backup s3://backups/benchmark",
+      """
       Starts one node with a generated log, and runs the programs beside this one. The variables \
       of 'syncpay backup' name the store. The objects stay in the bucket.
 
       Example: syncpay-bench backup s3://scratch/run-1 --events 1000000
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench checkouts`.
 struct CheckoutsCommand: BenchCommand {
@@ -6,12 +7,15 @@ struct CheckoutsCommand: BenchCommand {
     commandName: "checkouts",
     abstract: "Measure checkouts in batch requests and single requests, and pages of a customer's "
       + "entries.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench checkouts",
+      """
       A checkout is a hold, and then a group of its capture and a fee. One client sends batch \
       requests of 4,000 checkouts to the leader, and reads the newest entries of customers. Then \
       64 clients make single checkouts on all nodes. Accounts have floors; clients use TLS and an \
       API key.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

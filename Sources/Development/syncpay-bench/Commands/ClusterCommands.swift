@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 
 /// Options for starting the nodes of a cluster.
 struct NodeOptions: ParsableArguments {
@@ -16,13 +17,16 @@ struct FailoverCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "failover",
     abstract: "Measure the time from SIGKILL of the leader to the next acknowledged payment.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench failover",
+      """
       Starts its own loopback cluster, sends payments continuously through all nodes, and kills \
       the leader repeatedly. After each kill, new payments are sent to the surviving nodes at \
       once; the first acknowledgement ends the measurement. The killed node is then restarted, and \
       catches up before the next kill. Clients retry as the API guide describes. At the end every \
       node must have each acknowledged payment exactly once.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -79,13 +83,16 @@ struct RestartCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restart",
     abstract: "Measure how long a node with a long history takes to start.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench restart --events 1000000 --batch 1",
+      """
       Creates a log with this many payments, gives a copy to each node of a loopback cluster, and \
       lets the nodes replay it once; this is measured too. Then one node is stopped and restarted \
       repeatedly, gracefully and by SIGKILL. The result is the time from its start until 'GET \
       /readyz' returns 200. Ten million payments take about two minutes, and three times the log's \
       size on disk.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -133,7 +140,10 @@ struct RedundancyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "redundancy",
     abstract: "Measure the cost of each further copy: payments per second, latency, bytes stored.",
-    discussion: "Runs the benchmark http with 1, 3 and 5 nodes, and 1 and 64 connections.")
+    discussion: Help.text(
+      example: "syncpay-bench redundancy",
+      "Runs the benchmark http with 1, 3 and 5 nodes, and 1 and 64 connections.",
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
   @OptionGroup var payments: LoadOptions
@@ -173,11 +183,14 @@ struct BatchesCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "batches",
     abstract: "Measure payments per second if clients send thousands of them together.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench batches",
+      """
       Starts its own loopback cluster. Each client sends its next batch when the last one is \
       acknowledged. Every payment is durable on a majority before its batch is acknowledged. At \
       the end all nodes must have exactly the acknowledged payments.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -283,11 +296,14 @@ struct HistoryCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "history",
     abstract: "Measure new payments while clients send old ones again.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench history",
+      """
       Starts a node, fills its log with 2,000 segments, and compares the p99 of new payments \
       without and with 16 clients that send old payments again. The node must find each of these \
       in its files.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var options: BesideOptions
 
@@ -308,12 +324,15 @@ struct ReadsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "reads",
     abstract: "Measure new payments while clients request long lists.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench reads",
+      """
       Starts a cluster with 300,000 accounts, and compares the p99 of new payments without and \
       with clients that list all balances, that search for the payments of an unknown account, \
       and that read an account's entries. Their rate is the one that takes a tenth of the \
       machine's processor time alone.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var options: BesideOptions
 

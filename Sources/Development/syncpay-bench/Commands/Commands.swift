@@ -1,5 +1,6 @@
 import SyncpayClient
 import ArgumentParser
+import TerminalKit
 import PlainText
 
 extension LoadTarget: ExpressibleByArgument {}
@@ -24,12 +25,15 @@ struct HTTPCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "http",
     abstract: "Measure payments per second and latency over HTTP.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench http --nodes 3",
+      """
       Uses the given nodes, or starts its own loopback cluster in a new directory. Each connection \
       sends its next payment when the last one is acknowledged (a closed loop), so a pause of the \
       cluster counts once per connection. Every payment is durable on a majority before it is \
       acknowledged. At the end all nodes must have exactly the acknowledged payments.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -129,11 +133,14 @@ struct ReplayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "replay",
     abstract: "Measure the replay of a log to balances, next to SHA-256 and LZ4 alone.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench replay",
+      """
       The log is created once and kept in --directory; without this option it is created in a new \
       directory. 'recovery' reads the log as a starting node does, 'audit' as syncpay-audit replay \
       does. Both check every hash.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -174,10 +181,13 @@ struct BudgetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "budget",
     abstract: "Measure the processor time of each step that a payment takes, beside its limit.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench budget",
+      """
       Takes the same payments through all steps on one thread, without sockets. The limits \
       together give a million payments a second on two cores that run a client and all three nodes.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -218,11 +228,14 @@ struct MergeCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "merge",
     abstract: "Measure the merge of many nodes' events into one timeline.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench merge",
+      """
       'merge' uses sources that are in order. 'reorder+merge' uses sources in which one event in \
       ten is out of order within a window of 1 ms, and orders each source before it is merged. \
       Events are generated during the run, so the measured memory is that of the merge.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -1,15 +1,19 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench dates`.
 struct DatesCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "dates",
     abstract: "Measure balances on a day and the trial balance.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench dates",
+      """
       Starts a node and fills its log with payments whose value dates cover three years. One \
       account is in every payment. Run it with several sizes: the time of a balance should hardly \
       grow. It also times single payments, alone and beside trial balances.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import TerminalKit
 import CommandKit
 
 /// Options that the commands on sealed logs share.
@@ -43,10 +44,13 @@ struct VerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify",
     abstract: "Measure the verification of a sealed log, next to SHA-256 and lz4 -t alone.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench verify",
+      """
       Checks the same as syncpay-audit verify: every byte, every hash, the chain, the Merkle tree, \
       the index and the ledger's digests. Needs lz4.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
   @OptionGroup var log: EvidenceOptions
@@ -71,10 +75,13 @@ struct AuditCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "audit",
     abstract: "Measure the time and the memory of reports on a long log.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench audit --events 1000000 --batch 1",
+      """
       Writes a log as a node does, and runs syncpay-audit ledger, verify, replay, timeline and \
       skew on it. A hundred million payments take 8 GB on disk, compact ones 4.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 
@@ -142,10 +149,13 @@ struct LookupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "lookup",
     abstract: "Measure look-ups of events in a sealed log, warm and cold, next to raw reads.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench lookup",
+      """
       Looks up events by transaction id, by time and by account, as syncpay-audit find does. Only \
       the needed parts are read, and everything that is read is checked.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
   @OptionGroup var log: EvidenceOptions

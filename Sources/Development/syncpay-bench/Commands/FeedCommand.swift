@@ -1,15 +1,19 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench feed`.
 struct FeedCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "feed",
     abstract: "Measure the feed: catching up, delay, and the cost for payments.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench feed",
+      """
       Fills a cluster with a million payments. Then readers take turns: pages with entries, and \
       the commands events and export. Last, payments run with and without 200 idle subscribers \
       and one reader that catches up.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

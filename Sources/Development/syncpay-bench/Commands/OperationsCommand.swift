@@ -1,14 +1,18 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench operations`.
 struct OperationsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "operations",
     abstract: "Measure holds with captures, and groups, beside payments.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench operations",
+      """
       One client sends batch requests as NDJSON: payments to POST /v1/payments, the others to POST \
       /v1/operations. The kinds take turns. A hold, a capture and a leg are one posting each.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

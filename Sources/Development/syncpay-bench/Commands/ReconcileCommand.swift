@@ -1,15 +1,19 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench reconcile`.
 struct ReconcileCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reconcile", abstract: "Measure the reconciliation with a bank's statement.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench reconcile",
+      """
       Starts a node, books a month of receipts, and times syncpay reconcile with the bank's MT940 \
       and camt.053. Run it with several sizes: \
       the time should grow as they do, also if all amounts \
       are equal.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

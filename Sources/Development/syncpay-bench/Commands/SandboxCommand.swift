@@ -9,7 +9,10 @@ import TerminalKit
 struct SandboxCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "sandbox",
-    abstract: "Measure how long a sandbox takes to start, to advance by a year, and to reset.")
+    abstract: "Measure how long a sandbox takes to start, to advance by a year, and to reset.",
+    discussion: Help.text(
+      example: "syncpay-bench sandbox",
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

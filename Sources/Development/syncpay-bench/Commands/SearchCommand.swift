@@ -1,16 +1,20 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench search`.
 struct SearchCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "search",
     abstract: "Measure searches, and what their index costs.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench search --operations 100000",
+      """
       Starts a node, fills its log with payments that have a reference and two pairs of metadata, \
       and searches for rare and common values. Run it with several sizes: the times should hardly \
       grow. Then it times single payments beside 10,000 such payments a second, on new nodes with \
       the index and without it.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

@@ -1,14 +1,18 @@
 import ArgumentParser
+import TerminalKit
 
 /// The command `syncpay-bench statements`.
 struct StatementsCommand: BenchCommand {
   static let configuration = CommandConfiguration(
     commandName: "statements",
     abstract: "Measure pages of entries, balances in the past and old responses.",
-    discussion: """
+    discussion: Help.text(
+      example: "syncpay-bench statements",
+      """
       Starts a node and fills its log. One account is in every payment, and one is in 200 that \
       are spread over the log. Run it with several sizes: the times should hardly grow.
-      """)
+      """,
+      page: "Benchmarks"))
 
   @OptionGroup var shared: SharedOptions
 

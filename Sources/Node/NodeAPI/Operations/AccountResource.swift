@@ -189,7 +189,7 @@ extension HTTPProblem {
     case .payment(let problem): self.init(problem)
     case .member(let place, let problem):
       self.init(problem)
-      (member, sentence) = (place, "In member \(place) of operations: \(sentence)")
+      (member, sentence) = (place, "In leg \(place) (counted from 0): \(sentence)")
     }
   }
 }

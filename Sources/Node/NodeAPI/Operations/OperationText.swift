@@ -16,7 +16,7 @@ extension AnswerText {
     json.status(KnownOutcome(decided))
     if let rejection = decided.rejection {
       json.key("error")
-      let place = rejection.member.map { " at member \($0)" } ?? ""
+      let place = rejection.member.map { " at leg \($0) (counted from 0)" } ?? ""
       let isHidden = rejection.member.map(hidden.members.contains) ?? false
       let original = decided.faultyAccount.flatMap { reader?.covers($0.name) == true ? $0 : nil }
       let account = isHidden ? nil : rejection.account(in: operation) ?? original
