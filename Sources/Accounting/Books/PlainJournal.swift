@@ -13,7 +13,7 @@ package struct PlainJournal {
   private let zone: Zone
   /// The greatest local time so far. hledger checks in the order of dates, so these must not go
   /// back.
-  private var time = Int64.min
+  private var latestLocalTime = Int64.min
   private var debit: BookEntry?
   /// Whether each posting asserts its account's balance. That needs dates in the order of the log.
   package var asserts = true
@@ -27,8 +27,9 @@ package struct PlainJournal {
   /// Skips an entry that an earlier export has written, but remembers its time.
   package mutating func pass(_ entry: BookEntry) {
     let corrected = entry.time.corrected
-    time = max(
-      time, Int64(clamping: Int128(corrected) + Int128(zone.offset(corrected)) * 1_000_000_000))
+    latestLocalTime = max(
+      latestLocalTime,
+      Int64(clamping: Int128(corrected) + Int128(zone.offset(corrected)) * 1_000_000_000))
   }
 
   /// Adds the next entry. Returns the hledger transaction once both entries of a posting that moved
@@ -40,28 +41,29 @@ package struct PlainJournal {
     let postings = [debit, entry].map { side in
       var (key, code) = (side.account, side.account.currency.code)
       if !code.utf8.allSatisfy({ $0 &- 65 < 26 }) { code = "\"\(code)\"" }
-      let name = Self.escaped(key.text, keeping: "/").utf8.map { $0 == 0x2f ? 0x3a : $0 }
+      let name = Self.percentEncoded(key.text, keeping: "/").utf8.map { $0 == 0x2f ? 0x3a : $0 }
       let sign: Int128 = isInverted ? -1 : 1
       return
         "    \(String(decoding: name, as: UTF8.self))  \(key.money(sign * side.change)) \(code)"
         + (asserts ? " = \(key.money(sign * side.sums.balance)) \(code)\n" : "\n")
     }
     let note =
-      entry.reference == nil ? "" : " | " + Self.escaped(entry.text(.reference), keeping: " /")
+      entry.reference == nil
+      ? "" : " | " + Self.percentEncoded(entry.text(.reference), keeping: " /")
     let tags = entry.metadata.map { key, value in
       (Self.ownTags.contains(key) ? ", metadata-" : ", ")
-        + "\(Self.escaped(key, keeping: "")):\(Self.escaped(value, keeping: " /"))"
+        + "\(Self.percentEncoded(key, keeping: "")):\(Self.percentEncoded(value, keeping: " /"))"
     }
     let date =
       (entry.date ?? entry.valueDate)?.description
-      ?? String(TimeText.text(nanoseconds: time).prefix(10))
+      ?? String(TimeText.text(nanoseconds: latestLocalTime).prefix(10))
     return "\n\(date) (\(entry.sequence.rawValue)) "
-      + "\(Self.escaped(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
+      + "\(Self.percentEncoded(entry.id, keeping: "/"))\(note)  ; step:\(entry.type)"
       + (entry.isForced ? ", force:true" : "") + tags.joined() + "\n" + postings.joined()
   }
 
   /// Percent-encodes all characters except letters, digits, `_.-@` and those in `keeping`.
-  private static func escaped(_ text: String, keeping: String) -> String {
+  private static func percentEncoded(_ text: String, keeping: String) -> String {
     var result = ""
     for scalar in text.unicodeScalars {
       let isPlain =

@@ -25,7 +25,7 @@ package struct PaymentFile {
   private var cells: CellReader
   private var surveyor: Surveyor
   /// The remarks about the whole file, once it has been read.
-  private var remarks: Remarks?
+  private var fileRemarks: Remarks?
   /// The number in the last id that was generated from the prefix, without the offset.
   private var lastIDNumber = 0
 
@@ -49,7 +49,7 @@ package struct PaymentFile {
     try rewind()
     while let row = try rows?.next() { try surveyor.take(try cells.payment(row)) }
     try surveyor.finish()
-    remarks = rows?.remarks
+    fileRemarks = rows?.remarks
     try rewind()
   }
 
@@ -74,8 +74,10 @@ package struct PaymentFile {
   /// A summary of what has been read: the whole file, or the parts of a pipe so far.
   package var survey: FileSurvey {
     var survey = surveyor.survey
-    let remarks = remarks ?? rows?.remarks ?? Remarks()
-    (survey.warnings, survey.skipped) = (remarks.warnings + survey.warnings, remarks.skipped)
+    let fileRemarks = fileRemarks ?? rows?.remarks ?? Remarks()
+    (survey.warnings, survey.skipped) = (
+      fileRemarks.warnings + survey.warnings, fileRemarks.skipped
+    )
     if survey.rowCount == 0 { survey.warnings.append("the file has no payment.") }
     return survey
   }

@@ -10,12 +10,12 @@ struct BankStatement {
   init(_ statement: Statement, _ zone: Zone) { (self.statement, self.zone) = (statement, zone) }
 
   /// Returns nested XML elements, with the given markup inside the innermost one.
-  private func element(_ path: String, _ contents: String...) -> String {
+  private func nestedElements(_ path: String, _ contents: String...) -> String {
     path.split(separator: "/").reversed().reduce(contents.joined()) { "<\($1)>\($0)</\($1)>" }
   }
 
   /// Returns the text if it fits the field, and otherwise `~` followed by the start of its SHA-256.
-  private func fitted(_ text: String, _ length: Int) -> String {
+  private func fittedOrHashed(_ text: String, _ length: Int) -> String {
     guard text.unicodeScalars.count > length || text.utf8.first == UInt8(ascii: "~") else {
       return Escaping.markup(text)
     }
@@ -26,7 +26,8 @@ struct BankStatement {
   private func account(_ name: String) -> String {
     let bytes = Array(name.utf8)
     let isIBAN = IBAN(bytes).map { $0.isValid && $0.compact == bytes } ?? false
-    return isIBAN ? element("Id/IBAN", name) : element("Id/Othr/Id", fitted(name, 34))
+    return isIBAN
+      ? nestedElements("Id/IBAN", name) : nestedElements("Id/Othr/Id", fittedOrHashed(name, 34))
   }
 
   private func amount(_ units: Int128) throws(StatementError) -> String {
@@ -37,15 +38,15 @@ struct BankStatement {
           "\(key.money(units)) has more than the 18 digits that camt.053 allows; use CSV or JSON")
     }
     return "<Amt Ccy=\"\(key.currency.code)\">\(key.money(abs(units)))</Amt>"
-      + element("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
+      + nestedElements("CdtDbtInd", units < 0 ? "DBIT" : "CRDT")
   }
 
   private func balance(_ code: String, _ units: Int128, _ time: Int64) throws(StatementError)
     -> String
   {
-    element(
-      "Bal", element("Tp/CdOrPrtry/Cd", code), try amount(units),
-      element("Dt/Dt", zone.day(time))
+    nestedElements(
+      "Bal", nestedElements("Tp/CdOrPrtry/Cd", code), try amount(units),
+      nestedElements("Dt/Dt", zone.day(time))
     ) + "\n"
   }
 
@@ -60,34 +61,34 @@ struct BankStatement {
     }
     let lines = stride(from: 0, to: scalars.count, by: 140).map { start in
       let part = String(String.UnicodeScalarView(scalars[start...].prefix(140)))
-      return element("Ustrd", Escaping.markup(part))
+      return nestedElements("Ustrd", Escaping.markup(part))
     }
     // Accounting programs skip an entry whose reference they have already imported.
-    let reference = element(
+    let reference = nestedElements(
       "AcctSvcrRef", entry.text(.sequence) + (isFirst ? "" : "-\(entry.number)"))
     let given = entry.metadata(.endToEndID).flatMap {
       $0.allSatisfy(\.isWhitespace) || $0.unicodeScalars.contains(where: Self.isForbidden)
         ? nil : $0
     }
-    let references = element(
-      "Refs", reference, element("EndToEndId", fitted(given ?? entry.id, 35)),
-      given == nil ? "" : element("TxId", fitted(entry.id, 35)))
+    let references = nestedElements(
+      "Refs", reference, nestedElements("EndToEndId", fittedOrHashed(given ?? entry.id, 35)),
+      given == nil ? "" : nestedElements("TxId", fittedOrHashed(entry.id, 35)))
     let party = entry.change < 0 ? "Cdtr" : "Dbtr"
     let day = entry.date?.description ?? zone.day(entry.time.corrected)
-    let details = element(
+    let details = nestedElements(
       "NtryDtls/TxDtls", references,
-      element(
-        "RltdPties", element(party + "/Pty/Nm", Escaping.markup(entry.other)),
-        element(party + "Acct", account(entry.other))),
-      lines.isEmpty ? "" : element("RmtInf", lines.joined()),
-      element("RltdDts/AccptncDtTm", zone.text(entry.time.corrected, decimals: 6)),
-      isUncertain ? element("AddtlTxInf", Self.uncertain) : "")
-    return element(
-      "Ntry", element("NtryRef", "\(entry.number)"), try amount(entry.change),
-      element("Sts/Cd", "BOOK"), element("BookgDt/Dt", day),
-      element("ValDt/Dt", entry.valueDate?.description ?? day), reference,
-      element("BkTxCd/Prtry/Cd", entry.type), details,
-      element("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
+      nestedElements(
+        "RltdPties", nestedElements(party + "/Pty/Nm", Escaping.markup(entry.other)),
+        nestedElements(party + "Acct", account(entry.other))),
+      lines.isEmpty ? "" : nestedElements("RmtInf", lines.joined()),
+      nestedElements("RltdDts/AccptncDtTm", zone.text(entry.time.corrected, decimals: 6)),
+      isUncertain ? nestedElements("AddtlTxInf", Self.uncertain) : "")
+    return nestedElements(
+      "Ntry", nestedElements("NtryRef", "\(entry.number)"), try amount(entry.change),
+      nestedElements("Sts/Cd", "BOOK"), nestedElements("BookgDt/Dt", day),
+      nestedElements("ValDt/Dt", entry.valueDate?.description ?? day), reference,
+      nestedElements("BkTxCd/Prtry/Cd", entry.type), details,
+      nestedElements("AddtlNtryInf", Escaping.markup(entry.id + " " + entry.other))) + "\n"
   }
 
   private static let uncertain = "Its true time may lie outside this period."
@@ -110,16 +111,18 @@ struct BankStatement {
     let sums = [statement.opening.balance, closing.balance, closing.heldOut]
     let isUsual = statement.logEnd == nil && statement.byDate == nil
     let state = isUsual ? "" : " \(statement.entries.count) \(sums)"
-    let id = fitted("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
-    let creation = element("CreDtTm", zone.text(created, decimals: 0))
+    let id = fittedOrHashed("~\(key.text) \(key.currency.code) \(period)\(state)", 0)
+    let creation = nestedElements("CreDtTm", zone.text(created, decimals: 0))
     let (from, to) = (period.lowerBound, period.upperBound)
     // In camt.053, both ends of the period are inclusive.
     let known = statement.logEnd.map { max($0, statement.entries.last?.time.corrected ?? $0) }
     let last = Int64(max(min(Int128(to) - 1000, Int128(known ?? .max)), Int128(from)))
     var body =
-      element("Id", id) + creation
-      + element("FrToDt", element("FrDtTm", zone.text(from)), element("ToDtTm", zone.text(last)))
-      + element("Acct", account(key.text), element("Ccy", key.currency.code)) + "\n"
+      nestedElements("Id", id) + creation
+      + nestedElements(
+        "FrToDt", nestedElements("FrDtTm", zone.text(from)),
+        nestedElements("ToDtTm", zone.text(last)))
+      + nestedElements("Acct", account(key.text), nestedElements("Ccy", key.currency.code)) + "\n"
     body += try balance("OPBD", statement.opening.balance, from)
     body += try balance("CLBD", closing.balance, last)
     if statement.byDate == nil {
@@ -131,12 +134,12 @@ struct BankStatement {
       let isFirst = exchange(&sequence, with: one.sequence) != one.sequence
       body += try entry(one, isFirst: isFirst, isUncertain: uncertain.contains(one.number))
     }
-    let message = element(
+    let message = nestedElements(
       "BkToCstmrStmt",
-      element(
-        "GrpHdr", element("MsgId", id), creation,
-        known == nil ? "" : element("AddtlInf", Statement.interimNote)), "\n",
-      element("Stmt", body, element("AddtlStmtInf", Escaping.markup(key.text))))
+      nestedElements(
+        "GrpHdr", nestedElements("MsgId", id), creation,
+        known == nil ? "" : nestedElements("AddtlInf", Statement.interimNote)), "\n",
+      nestedElements("Stmt", body, nestedElements("AddtlStmtInf", Escaping.markup(key.text))))
     return """
       <?xml version="1.0" encoding="UTF-8"?>
       <Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.08">\(message)</Document>

@@ -27,7 +27,7 @@ package struct OpenHold: Sendable {
 package struct OpenHolds: Sendable {
   private var sums: [StepName: (made: BookEntry?, remaining: Int128)] = [:]
   /// The names of the open holds, which expiries do not state.
-  private var names: [StepID: StepName] = [:]
+  private var holdNames: [StepID: StepName] = [:]
   /// The total that the open holds found so far reserve, in both directions.
   package private(set) var reserved: Int128 = 0
 
@@ -35,18 +35,18 @@ package struct OpenHolds: Sendable {
 
   /// Adds an entry. If an expiry is added before its hold, it must carry the hold's name.
   package mutating func take(_ entry: BookEntry) {
-    guard let held = entry.held, let name = held.name ?? held.id.flatMap({ names[$0] }) else {
+    guard let held = entry.held, let name = held.name ?? held.id.flatMap({ holdNames[$0] }) else {
       return
     }
     var (made, remaining) = sums[name] ?? (nil, 0)
     if made != nil { reserved -= abs(remaining) }
     remaining += held.change
-    if entry.type == StepType.hold.name, let id = held.id { (made, names[id]) = (entry, name) }
+    if entry.type == StepType.hold.name, let id = held.id { (made, holdNames[id]) = (entry, name) }
     if made != nil { reserved += abs(remaining) }
     sums[name] = (made, remaining)
     // A balancing hold that reserves nothing may be raised later.
     if remaining == 0, held.change != 0, let id = made?.held?.id {
-      (sums[name], names[id]) = (nil, nil)
+      (sums[name], holdNames[id]) = (nil, nil)
     }
   }
 

@@ -91,7 +91,7 @@ struct CSVHeader {
         continue
       }
       let byName = named(by: text, line: line, separators: separators, options)
-      guard let header = byName ?? numbered(by: text, line: line, separators, options) else {
+      guard let header = byName ?? columnsByNumber(by: text, line: line, separators, options) else {
         titles.append((line, text))
         continue
       }
@@ -120,7 +120,7 @@ struct CSVHeader {
 
   /// Returns the columns that options give by number, if the line has enough cells. It is a header
   /// if its amount is a word.
-  private static func numbered(
+  private static func columnsByNumber(
     by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
   ) -> CSVHeader? {
     guard let amount = options.columns[.amount].flatMap({ Int($0) }), amount > 0 else { return nil }

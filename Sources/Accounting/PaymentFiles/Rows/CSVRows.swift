@@ -10,7 +10,7 @@ struct CSVRows: RowSource {
   private let amountPosition: Int
   private let hasDates: Bool
   /// The number of columns up to the last one that has a name.
-  private let width: Int
+  private let namedColumnCount: Int
   private let isExported: Bool
   /// For each column, the first field that is read from it, and separately any further fields of
   /// the same column.
@@ -37,7 +37,7 @@ struct CSVRows: RowSource {
     amountPosition = found.header.position(of: .amount) ?? 0
     hasDates = columns.contains(where: \.isValueDate)
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
-    width = found.header.line == nil ? columns.count : last + 1
+    namedColumnCount = found.header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
     let unread = columns.filter { $0.isUnknown && !$0.name.isEmpty }.map {
       Array($0.name.utf8).shown
@@ -108,7 +108,7 @@ struct CSVRows: RowSource {
   }
 
   private func checkCount(_ cells: [Cell], _ text: [UInt8], line: Int) throws(FileFault) {
-    var fits = cells.count >= width && cells[width...].allSatisfy(\.isBlank)
+    var fits = cells.count >= namedColumnCount && cells[namedColumnCount...].allSatisfy(\.isBlank)
     if fits, cells.count > header.columns.count, header.separator == DecimalMark.comma.byte {
       // An unquoted amount like `80,50` pushes an empty last cell beyond the last column.
       fits = cells[amountPosition + 1].bytes.first?.isDigit != true
@@ -121,7 +121,8 @@ struct CSVRows: RowSource {
   private mutating func checkFreeCount(_ cells: [Cell], _ whole: [UInt8], line: Int)
     throws(FileFault)
   {
-    let isCutOff = cells.count < min(narrowest, width) && narrowest != .max && !text.wasLineEnded
+    let isCutOff =
+      cells.count < min(narrowest, namedColumnCount) && narrowest != .max && !text.wasLineEnded
     guard cells.count >= CSVHeader.requiredCount(options), !isCutOff else {
       throw countFault(cells, whole, line: line)
     }
@@ -141,26 +142,27 @@ struct CSVRows: RowSource {
           + "number of fields.")
     }
     guard !hasWarnedOfCells, header.columns.last?.fields.isEmpty == false,
-      !cells.dropFirst(width).allSatisfy(\.isBlank)
+      !cells.dropFirst(namedColumnCount).allSatisfy(\.isBlank)
     else { return }
     hasWarnedOfCells = true
-    remarks.warn("line \(line) has more than \(width) cells; the further ones are not read.")
+    remarks.warn(
+      "line \(line) has more than \(namedColumnCount) cells; the further ones are not read.")
   }
 
   private func countFault(_ cells: [Cell], _ text: [UInt8], line: Int) -> FileFault {
     let cure =
-      cells.count < width
+      cells.count < namedColumnCount
       ? "Is it truncated, or not a payment?"
       : "A cell with a \(header.separator == 0x2c ? "comma" : "separator") needs quotation marks."
     return FileFault(
       line: line,
-      "\(text.shown) has \(cells.count) fields, and there are \(width) columns. \(cure)")
+      "\(text.shown) has \(cells.count) fields, and there are \(namedColumnCount) columns. \(cure)")
   }
 
   private func row(_ cells: [Cell], line: Int) throws(FileFault) -> FileRow {
     var row = FileRow(line: line)
     row.isExported = isExported
-    for position in 0..<width {
+    for position in 0..<namedColumnCount {
       var cell = position < cells.count ? cells[position] : Cell(bytes: [])
       if !cell.isBlank { row.filledCount += 1 }
       if header.columns[position].isValueDate {

@@ -38,11 +38,11 @@ struct CreditTransferFields {
 
   /// The paths of an account number in all versions of pain.001. The first one that is present is
   /// used.
-  private static let numbers = [
+  private static let accountNumberPaths = [
     "Id/IBAN", "Id/Othr/Id", "Id/BBAN", "Id/UPIC", "Id/PrtryAcct/Id", "Prxy/Id",
   ]
   /// The forms of a bank's code; the first two are BICs.
-  private static let banks = [
+  private static let bankCodePaths = [
     "BICFI", "BIC", "ClrSysMmbId/MmbId", "ClrSysMmbId/Id", "ClrSysMmbId/Prtry",
   ].map { "FinInstnId/" + $0 }
   /// The ways to say what kind of number an account has.
@@ -63,7 +63,8 @@ struct CreditTransferFields {
     + ["GrpHdr/MsgId", "GrpHdr/CreDtTm", "PmtInfId", "PmtId/EndToEndId"]
 
   private static func paths(of party: String) -> [String] {
-    (numbers + schemes + [issuer]).map { "\(party)Acct/\($0)" } + banks.map { "\(party)Agt/\($0)" }
+    (accountNumberPaths + schemes + [issuer]).map { "\(party)Acct/\($0)" }
+      + bankCodePaths.map { "\(party)Agt/\($0)" }
   }
 
   private let ignored: [String]
@@ -111,11 +112,11 @@ struct CreditTransferFields {
     repeats[named, default: 0] += 1
     let place = repeats[named, default: 0]
     let others =
-      repeats.count > 256 ? [] : Self.spellings(of: sender.name).filter { $0 != sender.written }
+      repeats.count > 256 ? [] : Self.ibanSpellings(of: sender.name).filter { $0 != sender.written }
     let day = max(due.text, Array(message["GrpHdr/CreDtTm", default: []].prefix(10)).text)
     var metadata: [(key: StaticString, value: [UInt8])] = [
-      ("end_to_end_id", isUnnamed ? [] : Self.cut(endToEnd, byteCount: 140)),
-      ("payment_information_id", Self.cut(block["PmtInfId"] ?? [], byteCount: 140)),
+      ("end_to_end_id", isUnnamed ? [] : Self.truncated(endToEnd, byteCount: 140)),
+      ("payment_information_id", Self.truncated(block["PmtInfId"] ?? [], byteCount: 140)),
       ("requested_date", Array(day.utf8)),
     ]
     var row = FileRow(line: line)
@@ -126,7 +127,7 @@ struct CreditTransferFields {
       let text = Self.text(Self.remittance, in: own, or: isUnnamed ? [] : endToEnd)
       let kept = Array(
         String(text.text.unicodeScalars.prefix(NameText.referenceScalarCountMax)).utf8)
-      let rest = Self.cut(Array(text.dropFirst(kept.count)), byteCount: 600)
+      let rest = Self.truncated(Array(text.dropFirst(kept.count)), byteCount: 600)
       row[.reference] = Cell(bytes: kept)
       metadata.append(("reference_rest", rest))
       if kept.count < text.count {
@@ -147,7 +148,7 @@ struct CreditTransferFields {
   }
 
   /// The usual ways to write an IBAN, or none for another name.
-  private static func spellings(of name: [UInt8]) -> [[UInt8]] {
+  private static func ibanSpellings(of name: [UInt8]) -> [[UInt8]] {
     guard IBAN(name) != nil else { return [] }
     let groups = stride(from: 0, to: name.count, by: 4).map { name[$0...].prefix(4) }
     return [name, Array(groups.joined(separator: [0x20]))].flatMap {
@@ -164,7 +165,7 @@ struct CreditTransferFields {
   }
 
   /// Shortens UTF-8 text without splitting a character.
-  private static func cut(_ text: [UInt8], byteCount: Int) -> [UInt8] {
+  private static func truncated(_ text: [UInt8], byteCount: Int) -> [UInt8] {
     guard text.count > byteCount else { return text }
     return Array(text[..<(text[...byteCount].lastIndex { $0 & 0xc0 != 0x80 } ?? 0)])
   }
@@ -172,15 +173,18 @@ struct CreditTransferFields {
   private mutating func account(
     _ party: String, in texts: Texts, line: Int, _ remarks: inout Remarks
   ) throws(FileFault) -> (name: [UInt8], written: [UInt8]) {
-    guard let form = Self.numbers.first(where: { texts["\(party)Acct/\($0)"]?.isEmpty == false }),
+    guard
+      let form = Self.accountNumberPaths.first(where: {
+        texts["\(party)Acct/\($0)"]?.isEmpty == false
+      }),
       let written = texts["\(party)Acct/\(form)"]
     else { throw FileFault(line: line, "this payment has no \(party)Acct.") }
-    if let iban = IBAN(written), form == Self.numbers[0] || iban.isValid {
+    if let iban = IBAN(written), form == Self.accountNumberPaths[0] || iban.isValid {
       return (iban.compact, written)
     }
     // These values distinguish two accounts that have the same number.
     var marks: [(kind: UInt8, name: String, code: [UInt8])] = []
-    for (kind, path) in Self.banks.enumerated() {
+    for (kind, path) in Self.bankCodePaths.enumerated() {
       guard let given = texts["\(party)Agt/\(path)"], !given.isEmpty else { continue }
       // The rest of a BIC names a branch.
       let code = kind < 2 ? Array(given.prefix(8)) : given.filter { !$0.isBlank && $0 != 0x2d }

@@ -8,7 +8,7 @@ struct CreditTransferRows: RowSource {
   private static let countMax = 1_000_000
   private static let depthMax = 32
   /// Decimals of a control sum.
-  private static let decimals = 17
+  private static let controlSumDecimals = 17
 
   /// An element with a count and a control sum: the message, or a block of one debtor.
   private struct Totals {
@@ -27,7 +27,7 @@ struct CreditTransferRows: RowSource {
   private var pending: [UInt8] = []
   private var isLeaf = false
   /// The message, the block and the payment that are open, with their texts by path.
-  private var open: [Totals] = [Totals()]
+  private var openElements: [Totals] = [Totals()]
   private var fields: CreditTransferFields
   private(set) var remarks = Remarks()
   /// The number of open elements around the message, and the name of the root element.
@@ -62,8 +62,9 @@ struct CreditTransferRows: RowSource {
     return rows.popFirst()
   }
 
-  /// The number of XML elements that enclose the contents of the innermost element in ``open``.
-  private var depth: Int { open.count + 1 }
+  /// The number of XML elements that enclose the contents of the innermost element in
+  /// ``openElements``.
+  private var depth: Int { openElements.count + 1 }
 
   private mutating func take(_ event: XMLReader.Event, _ line: Int) throws(FileFault) {
     if path.isEmpty, try !beginsMessage(event, line) { return }
@@ -80,8 +81,10 @@ struct CreditTransferRows: RowSource {
     }
     guard case .start(_, let name, let attributes) = event else {
       isLeaf = false
-      if path.count == depth, open.count > 1 { try close(open.removeLast()) }
-      if path.count == 1 { try check(exchange(&open[0], with: Totals()), "GrpHdr/", "the file") }
+      if path.count == depth, openElements.count > 1 { try close(openElements.removeLast()) }
+      if path.count == 1 {
+        try check(exchange(&openElements[0], with: Totals()), "GrpHdr/", "the file")
+      }
       return path.removeLast(1)
     }
     isLeaf = true
@@ -90,12 +93,12 @@ struct CreditTransferRows: RowSource {
       throw FileFault(line: line, "the XML is nested too deeply.")
     }
     if name == "PmtInf" || name == "CdtTrfTxInf" {
-      guard path.count == depth + 1, open.count == (name == "PmtInf" ? 1 : 2) else {
+      guard path.count == depth + 1, openElements.count == (name == "PmtInf" ? 1 : 2) else {
         throw FileFault(line: line, "\(name) is not allowed at this position.")
       }
-      open.append(Totals(line: line))
+      openElements.append(Totals(line: line))
     } else if path.count == 3, name == "GrpHdr" {
-      open[0].line = line
+      openElements[0].line = line
     } else if let place = attributes.firstIndex(of: "Ccy"), place.isMultiple(of: 2) {
       let key = path.dropFirst(depth).joined(separator: "/") + "@Ccy"
       try keep(Array(attributes[place + 1].utf8), at: key, line)
@@ -142,24 +145,26 @@ struct CreditTransferRows: RowSource {
 
   private mutating func keep(_ value: [UInt8], at key: String, _ line: Int) throws(FileFault) {
     guard Self.once.contains(key) || CreditTransferFields.remittance.contains(key) else { return }
-    let earlier = open[open.count - 1].values[key]
+    let earlier = openElements[openElements.count - 1].values[key]
     guard earlier == nil || !Self.once.contains(key) else {
       throw FileFault(line: line, "\(key) is specified twice.")
     }
     guard earlier?.count ?? 0 <= TextSource.rowByteCountMax else {
       throw FileFault(line: line, "a text is too long for a payment.")
     }
-    open[open.count - 1].values[key] = (earlier.map { $0 + [0x20] } ?? []) + value
+    openElements[openElements.count - 1].values[key] = (earlier.map { $0 + [0x20] } ?? []) + value
   }
 
-  /// Parses an unsigned XML Schema decimal, and returns it both scaled by ``decimals`` and as a
-  /// JSON number.
+  /// Parses an unsigned XML Schema decimal, and returns it both scaled by ``controlSumDecimals``
+  /// and as a JSON number.
   private static func decimal(_ text: [UInt8], _ line: Int) throws(FileFault) -> (Int128, [UInt8]) {
     let parts = text.trimmingPrefix([0x2b]).split(separator: 0x2e, omittingEmptySubsequences: false)
     let (whole, fraction) = (parts[0].drop { $0 == 0x30 }, parts.dropFirst().first ?? [])
-    let digits = whole + fraction + repeatElement(0x30, count: max(decimals - fraction.count, 0))
+    let digits =
+      whole + fraction + repeatElement(0x30, count: max(controlSumDecimals - fraction.count, 0))
     guard parts.count <= 2, text.contains(where: \.isDigit), digits.allSatisfy(\.isDigit),
-      fraction.count <= decimals, whole.count <= 18, let units = Int128(Array(digits).text)
+      fraction.count <= controlSumDecimals, whole.count <= 18,
+      let units = Int128(Array(digits).text)
     else { throw FileFault(line: line, "\(text.shown) is not an amount: write it like 1250.50.") }
     return (units, (whole.isEmpty ? [0x30] : whole) + (fraction.isEmpty ? [] : [0x2e] + fraction))
   }
@@ -177,7 +182,7 @@ struct CreditTransferRows: RowSource {
     guard let sum = totals.values[prefix + "CtrlSum"],
       try Self.decimal(sum, totals.line).0 != totals.sum
     else { return }
-    var actual = ReportText.decimal(totals.sum, decimals: Self.decimals)
+    var actual = ReportText.decimal(totals.sum, decimals: Self.controlSumDecimals)
     while actual.last == "0", actual.dropLast(3).contains(".") { actual.removeLast() }
     throw FileFault(
       line: totals.line, "CtrlSum is \(sum.shown), but the payments of \(name) add up to \(actual)."
@@ -185,15 +190,15 @@ struct CreditTransferRows: RowSource {
   }
 
   private mutating func close(_ element: Totals) throws(FileFault) {
-    guard open.count == 2 else { return try check(element, "", "this PmtInf") }
-    let (line, own, block) = (element.line, element.values, open[1].values)
+    guard openElements.count == 2 else { return try check(element, "", "this PmtInf") }
+    let (line, own, block) = (element.line, element.values, openElements[1].values)
     func required(_ value: [UInt8]?, _ name: String) throws(FileFault) -> [UInt8] {
       guard let value, !value.isEmpty else {
         throw FileFault(line: line, "this payment has no \(name).")
       }
       return value
     }
-    let due = try checkTerms(open[1])
+    let due = try checkTerms(openElements[1])
     let key = own["Amt/InstdAmt"] == nil ? "Amt/EqvtAmt/Amt" : "Amt/InstdAmt"
     let (units, amount) = try Self.decimal(try required(own[key], "amount"), line)
     let currency = try required(own[key + "@Ccy"], "currency")
@@ -203,15 +208,15 @@ struct CreditTransferRows: RowSource {
         "the payment requests a conversion from \(currency.shown) to \(other.shown), which "
           + "is not supported.")
     }
-    for place in open.indices {
-      let (sum, isBeyond) = open[place].sum.addingReportingOverflow(units)
-      guard !isBeyond, open[place].count < Self.countMax else {
+    for place in openElements.indices {
+      let (sum, isBeyond) = openElements[place].sum.addingReportingOverflow(units)
+      guard !isBeyond, openElements[place].count < Self.countMax else {
         throw FileFault(line: line, "the file has too many payments: split it.")
       }
-      (open[place].sum, open[place].count) = (sum, open[place].count + 1)
+      (openElements[place].sum, openElements[place].count) = (sum, openElements[place].count + 1)
     }
     var row = try fields.row(
-      own, block: block, message: open[0].values, due: due, line: line, &remarks)
+      own, block: block, message: openElements[0].values, due: due, line: line, &remarks)
     (row[.amount], row[.currency]) = (Cell(bytes: amount, kind: .number), Cell(bytes: currency))
     rows.append(row)
   }

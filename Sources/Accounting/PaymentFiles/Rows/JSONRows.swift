@@ -18,7 +18,7 @@ struct JSONRows: RowSource {
   /// The line on which the open array begins.
   private var arrayLine: Int?
   /// The keys of recent objects.
-  private var keys: [[UInt8]: Key] = [:]
+  private var recentKeys: [[UInt8]: Key] = [:]
 
   init(_ source: TextSource, _ options: ReadingOptions) { (text, self.options) = (source, options) }
 
@@ -26,13 +26,13 @@ struct JSONRows: RowSource {
   var dialect: String { "JSON" }
   private(set) var remarks: Remarks = Remarks()
   /// The keys that `/v1/operations` would act on, and that no warning has mentioned yet.
-  private var unnamed: Set<String> = ["force", PaymentFile.dateField]
+  private var unreportedKeys: Set<String> = ["force", PaymentFile.dateField]
 
   mutating func next() throws(FileFault) -> FileRow? {
     while let byte = try text.peek() {
       let line = text.line
       switch Unicode.Scalar(byte) {
-      case "{": return try row(try object(), line: line)
+      case "{": return try row(try nextObject(), line: line)
       case "[" where arrayLine == nil: arrayLine = line
       case "]" where arrayLine != nil: arrayLine = nil
       case ",": break
@@ -52,7 +52,7 @@ struct JSONRows: RowSource {
   }
 
   /// Consumes and returns the next JSON object, up to its closing brace.
-  private mutating func object() throws(FileFault) -> [UInt8] {
+  private mutating func nextObject() throws(FileFault) -> [UInt8] {
     let line = text.line
     var bytes: [UInt8] = []
     bytes.reserveCapacity(256)
@@ -105,12 +105,12 @@ struct JSONRows: RowSource {
   private static func oneLine(_ json: ArraySlice<UInt8>) -> [UInt8] { json.filter { $0 != 0x0a } }
 
   private mutating func key(_ name: [UInt8]) -> Key {
-    if let known = keys[name] { return known }
-    if keys.count >= 256 { keys.removeAll() }
+    if let known = recentKeys[name] { return known }
+    if recentKeys.count >= 256 { recentKeys.removeAll() }
     let column = ColumnName(name.text, options)
     let isExact = column.fields.contains { (options.columns[$0] ?? $0.rawValue) == column.name }
     let key = Key(column: column, nearFields: column.nearFields, isExact: isExact)
-    keys[name] = key
+    recentKeys[name] = key
     return key
   }
 
@@ -143,13 +143,14 @@ struct JSONRows: RowSource {
         try row.take(date: member.cell, of: key.column)
       } else if key.column.isUnknown || key.column.isAdded {
         row.others.append(Self.oneLine(object[member.range]))
-        if !member.cell.isBlank, let name = unnamed.remove(key.column.name) {
+        if !member.cell.isBlank, let name = unreportedKeys.remove(key.column.name) {
           remarks.warn(
             "the key '\(name)' is not read." + (key.column.dateAdvice.map { " " + $0 } ?? ""))
         }
       }
       for field in key.column.fields
-      where key.isExact || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })
+      where key.isExact
+        || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })
       {
         guard row[field] == nil else {
           throw FileFault(line: line, "the \(field.rawValue) is specified twice: remove one.")

@@ -38,7 +38,7 @@ struct BAI2Reader {
   private var group: (day: Day, currency: String, isReal: Bool)?
   private var statement: ReadStatement?
   /// The sum of the account's amounts without their directions, which its trailer repeats.
-  private var control = BankAmount.zero
+  private var controlTotal = BankAmount.zero
   /// The number of accounts in the current group, and of groups in the file.
   private var counts = (accounts: 0, groups: 0)
   private var isInFile = false
@@ -99,22 +99,22 @@ struct BAI2Reader {
     case (3, _, let group?, false): try open(&record, group.day, group.currency)
     case (16, _, let group?, true):
       try files.count(line: line)
-      guard var entry = try entry(&record, on: group.day) else { return }
+      guard var entry = try parseTransaction(&record, on: group.day) else { return }
       entry.isBooked = group.isReal
       statement?.entries.append(entry)
     case (49, _, let group?, true):
-      let stated = try amount(record.next(), line)
+      let stated = try parseAmount(record.next(), line)
       guard var whole = exchange(&statement, with: nil) else { return }
-      if let stated, stated != control {
+      if let stated, stated != controlTotal {
         whole.faults.append(
           "its control total in line \(line) is \(stated.text(in: whole.currency)), and its amounts"
-            + " add up to \(control.text(in: whole.currency)).")
+            + " add up to \(controlTotal.text(in: whole.currency)).")
       }
       if !group.isReal {
         (whole.opening, whole.closing) = (nil, nil)
         whole.faults.append("the bank marks it as deleted or as a test, so nothing is booked.")
       }
-      join(whole)
+      addSection(whole)
     case (98, _, .some, false), (99, true, nil, _):
       _ = record.next()
       let (count, noun) = group == nil ? (counts.groups, "group") : (counts.accounts, "account")
@@ -133,7 +133,7 @@ struct BAI2Reader {
 
   /// Adds an account's section to its group. A second section of an account continues the first,
   /// unless their balances show that each is complete.
-  private mutating func join(_ section: ReadStatement) {
+  private mutating func addSection(_ section: ReadStatement) {
     let key: [String?] = [section.account, section.currency]
     guard let place = lastSections[key], section.addsUp != true || sections[place].addsUp != true
     else {
@@ -147,7 +147,7 @@ struct BAI2Reader {
   }
 
   /// Parses an amount, or returns nil for an empty field.
-  private func amount(_ text: [UInt8], _ line: Int) throws(FileFault) -> BankAmount? {
+  private func parseAmount(_ text: [UInt8], _ line: Int) throws(FileFault) -> BankAmount? {
     guard !text.isEmpty else { return nil }
     let decimals = AmountText.decimals(of: statement?.currency ?? "")
     return try BankAmount(text, impliedDecimals: decimals, line: line)
@@ -160,7 +160,7 @@ struct BAI2Reader {
     opened.account = record.next().bankText()
     let own = record.next()
     (opened.currency, opened.through) = (own.isEmpty ? currency : own.text, day)
-    (statement, control) = (opened, .zero)
+    (statement, controlTotal) = (opened, .zero)
     counts.accounts += 1
     while let rest = record.rest.last {
       // A comma before the slash ends the line's last group, and does not begin one.
@@ -168,19 +168,21 @@ struct BAI2Reader {
         record.rest.removeLast()
         continue
       }
-      let (type, amount) = (record.next().wholeNumber, try amount(record.next(), record.line))
+      let (type, amount) = (record.next().wholeNumber, try parseAmount(record.next(), record.line))
       _ = (record.next(), try record.funds())
-      control += amount ?? .zero
+      controlTotal += amount ?? .zero
       if type == 10 { statement?.opening = amount }
       if type == 15 { statement?.closing = amount }
     }
   }
 
   /// Parses a transaction record, or returns nil if it is only a message.
-  private mutating func entry(_ record: inout Record, on day: Day) throws(FileFault) -> BankEntry? {
+  private mutating func parseTransaction(_ record: inout Record, on day: Day) throws(FileFault)
+    -> BankEntry?
+  {
     var entry = BankEntry(line: record.line)
-    let (type, amount) = (record.next(), try amount(record.next(), record.line))
-    control += amount ?? .zero
+    let (type, amount) = (record.next(), try parseAmount(record.next(), record.line))
+    controlTotal += amount ?? .zero
     switch (type.wholeNumber ?? 0, amount) {
     case (890, _): return nil
     case (100...399, let amount?), (720...729, let amount?), (920...959, let amount?):

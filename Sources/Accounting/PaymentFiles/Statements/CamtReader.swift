@@ -44,7 +44,7 @@ struct CamtReader {
   private var page = (number: 1, isLast: true)
   private var statedCount: Int?
   /// The day on which the statement was made.
-  private var created: Day?
+  private var creationDay: Day?
   /// The balance or entry that is being parsed, and its individual payments.
   private var sum = Sum()
   private var entry: BankEntry?
@@ -101,7 +101,7 @@ struct CamtReader {
     }
     switch path.count - message.depth {
     case 1 where name == message.child:
-      (statement, balances, created) = (ReadStatement(message.format, line: line), [], nil)
+      (statement, balances, creationDay) = (ReadStatement(message.format, line: line), [], nil)
       statedCount = nil
     case 2 where statement != nil && (name == "Bal" || name == "Ntry"):
       try files.count(line: line)
@@ -157,7 +157,7 @@ struct CamtReader {
     case "Acct" where inner.first == "Ccy": statement?.currency = value.text.uppercased()
     case "FrToDt" where name == "FrDtTm": statement?.from = Day(text: value.prefix(10))
     case "FrToDt" where name == "ToDtTm": statement?.through = Day(text: value.prefix(10))
-    case "CreDtTm": created = Day(text: value.prefix(10))
+    case "CreDtTm": creationDay = Day(text: value.prefix(10))
     case "ElctrncSeqNb": statement?.number = value.wholeNumber
     case "Id": statement?.id = value.text
     case "AddtlStmtInf" where statement?.id.first == "~" && statement?.id.utf8.count == 33:
@@ -256,7 +256,7 @@ struct CamtReader {
     guard let amount = sum.amount, let isDebit = sum.isDebit else {
       throw FileFault(line: entry.line, "this entry lacks Amt or CdtDbtInd.")
     }
-    guard let date = sum.date ?? entry.valueDate ?? statement?.through ?? created else {
+    guard let date = sum.date ?? entry.valueDate ?? statement?.through ?? creationDay else {
       throw FileFault(line: entry.line, "this entry has no date.")
     }
     (entry.date, entry.amount) = (date, isDebit ? -amount.value : amount.value)

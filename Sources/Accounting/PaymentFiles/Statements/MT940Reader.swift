@@ -12,7 +12,7 @@ struct MT940Reader {
   private var field: (tag: String, line: Int, lines: [[UInt8]], byteCount: Int)?
   private var statement: ReadStatement?
   /// The entries that have only a value date.
-  private var unbooked: [Int] = []
+  private var withoutBookingDay: [Int] = []
   /// The day of the opening balance, unless that begins a further page.
   private var openingDay: Day?
   /// Whether a field 86 describes the last entry.
@@ -111,8 +111,8 @@ struct MT940Reader {
         throw FileFault(line: line, "this entry follows the closing balance.")
       }
       try files.count(line: line)
-      let (entry, hasDay) = try Self.entry(text, more: lines.dropFirst(), line: line)
-      if !hasDay { unbooked.append(statement?.entries.count ?? 0) }
+      let (entry, hasDay) = try Self.parseEntry(text, more: lines.dropFirst(), line: line)
+      if !hasDay { withoutBookingDay.append(statement?.entries.count ?? 0) }
       statement?.entries.append(entry)
     case "86" where isAfterEntry:
       guard var entry = statement?.entries.popLast() else { break }
@@ -158,7 +158,7 @@ struct MT940Reader {
 
   /// Parses an entry (field 61): the value date, an optional booking day, the debit or credit mark,
   /// the amount, the type, and `reference//bank reference`.
-  private static func entry(_ text: [UInt8], more: ArraySlice<[UInt8]>, line: Int)
+  private static func parseEntry(_ text: [UInt8], more: ArraySlice<[UInt8]>, line: Int)
     throws(FileFault) -> (BankEntry, hasDay: Bool)
   {
     var entry = BankEntry(line: line)
@@ -206,7 +206,7 @@ struct MT940Reader {
 
   private mutating func endStatement(_ files: inout StatementFiles) throws(FileFault) {
     guard var whole = exchange(&statement, with: nil) else { return }
-    defer { (unbooked, openingDay, isAfterEntry) = ([], nil, false) }
+    defer { (withoutBookingDay, openingDay, isAfterEntry) = ([], nil, false) }
     let isInterim = whole.opening == nil && whole.currency != nil
     guard whole.closing != nil || isInterim else {
       throw FileFault(line: whole.line, "this statement has no closing balance. Is it truncated?")
@@ -215,7 +215,7 @@ struct MT940Reader {
       // The day is that of the last closing balance; some banks write a month's first instead.
       let isFirst = CivilDate(daysSince1970: day.number).day == 1 && through > day + 4
       whole.from = day + (isFirst ? 0 : 1)
-      for place in unbooked {
+      for place in withoutBookingDay {
         whole.entries[place].date = min(max(whole.entries[place].date, day), through)
       }
     }

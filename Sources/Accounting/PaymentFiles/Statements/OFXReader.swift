@@ -7,7 +7,7 @@ struct OFXReader {
 
   private var statement: ReadStatement?
   /// The values of the entry that is open.
-  private var entry: (line: Int, values: [String: [UInt8]])?
+  private var openEntry: (line: Int, values: [String: [UInt8]])?
   private var isInBalance = false
   private var balanceDay: Day?
   /// Whether the entry's amount is in the currency that it names.
@@ -33,7 +33,7 @@ struct OFXReader {
         continue
       }
       let start = text.line
-      let tag = try tag(&text)
+      let tag = try readTag(&text)
       if tag.starts(with: "![CDATA[".utf8) {
         let data = tag.dropFirst(8).dropLast(2).flatMap {
           $0 == UInt8(ascii: "&") ? Array("&amp;".utf8) : [$0]
@@ -50,7 +50,7 @@ struct OFXReader {
   }
 
   /// Reads up to the end of a tag, a comment or CDATA.
-  private static func tag(_ text: inout TextSource) throws(FileFault) -> [UInt8] {
+  private static func readTag(_ text: inout TextSource) throws(FileFault) -> [UInt8] {
     var tag: [UInt8] = []
     while tag.count < TextSource.rowByteCountMax, let byte = try text.next() {
       if byte == UInt8(ascii: ">") {
@@ -96,16 +96,16 @@ struct OFXReader {
         throw FileFault(line: line, "this entry is outside any statement.")
       }
       try files.count(line: line)
-      entry = (line, name == "STMTTRNP" ? [name: []] : [:])
+      openEntry = (line, name == "STMTTRNP" ? [name: []] : [:])
     case _ where Self.statements.contains(name):
       guard statement == nil else { throw FileFault(line: line, "a statement has no end.") }
       (statement, isInDocument) = (ReadStatement(.ofx, line: line), true)
     case _ where name.hasSuffix("STMTRS") && Self.statements.contains(String(name.dropFirst())):
       try endStatement(&files)
-    case _ where entry != nil:
+    case _ where openEntry != nil:
       if name == "CURRENCY" { isForeign = true }
-      guard !value.isEmpty, entry?.values.count ?? 0 < 64 else { return }
-      guard entry?.values.updateValue(value, forKey: name) == nil || name != "TRNAMT" else {
+      guard !value.isEmpty, openEntry?.values.count ?? 0 < 64 else { return }
+      guard openEntry?.values.updateValue(value, forKey: name) == nil || name != "TRNAMT" else {
         throw FileFault(line: line, "this entry has two amounts.")
       }
     case "LEDGERBAL", "/LEDGERBAL", "AVAILBAL": isInBalance = name == "LEDGERBAL"
@@ -114,7 +114,7 @@ struct OFXReader {
       // Whether a trade or an income moves cash depends on the broker.
       statement?.leaveOut(.investment, line: line)
     case "BALAMT" where isInBalance:
-      let amount = try Self.amount(value, in: statement?.currency, line)
+      let amount = try Self.parseAmount(value, in: statement?.currency, line)
       statement?.closing = amount
     case "DTASOF" where isInBalance: balanceDay = try? Day(digits: value.prefix(8), line: line)
     case "DTSTART": statement?.from = try? Day(digits: value.prefix(8), line: line)
@@ -126,7 +126,8 @@ struct OFXReader {
   }
 
   /// Parses an amount. OFX allows no thousands separators, but some banks write them anyway.
-  private static func amount(_ text: [UInt8], in currency: String?, _ line: Int) throws(FileFault)
+  private static func parseAmount(_ text: [UInt8], in currency: String?, _ line: Int)
+    throws(FileFault)
     -> BankAmount
   {
     if text.suffix(4).first == UInt8(ascii: ","), AmountText(text)?.mark == nil,
@@ -142,12 +143,12 @@ struct OFXReader {
   }
 
   private mutating func endEntry() throws(FileFault) {
-    guard let (line, values) = exchange(&entry, with: nil) else { return }
+    guard let (line, values) = exchange(&openEntry, with: nil) else { return }
     guard let amount = values["TRNAMT"], let date = values["DTPOSTED"] ?? values["DTTRAN"] else {
       throw FileFault(line: line, "this entry lacks TRNAMT or DTPOSTED.")
     }
     var entry = BankEntry(line: line)
-    entry.amount = try Self.amount(amount, in: statement?.currency, line)
+    entry.amount = try Self.parseAmount(amount, in: statement?.currency, line)
     entry.date = try Day(digits: date.prefix(8), line: line)
     entry.valueDate = values["DTAVAIL"].flatMap { try? Day(digits: $0.prefix(8), line: line) }
     let type = values["TRNTYPE"]?.text.uppercased()

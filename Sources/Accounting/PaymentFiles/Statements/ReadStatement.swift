@@ -170,17 +170,17 @@ package struct BankDetails: Sendable {
 
 extension [UInt8] {
   /// The text as UTF-8. Invalid UTF-8 is read as Windows-1252.
-  private var converted: [UInt8] {
+  private var utf8Text: [UInt8] {
     guard reduce(0, |) >= 0x80, String(validating: self, as: UTF8.self) == nil else { return self }
     return Converter(from: "windows-1252")?.convert(self) ?? self
   }
 
   /// The text as UTF-8, without leading or trailing white space.
-  var bankValue: [UInt8] { Cell(bytes: converted).trimmed }
+  var bankValue: [UInt8] { Cell(bytes: utf8Text).trimmed }
 
   /// Returns the text in one line, with single spaces.
   func bankText(byteCountMax: Int = 1024) -> String {
-    let bytes = converted
+    let bytes = utf8Text
     var plain: [UInt8] = []
     plain.reserveCapacity(bytes.count)
     for byte in bytes {

@@ -43,7 +43,8 @@ struct Repeats {
   private var fileByteCount = 0
   private var held: Firsts = [:]
   /// For each partition: its ranges in the temporary file, and the bytes that are not written yet.
-  private var parts = [(pieces: [Range<Int>], rest: [UInt8])](repeating: ([], []), count: partCount)
+  private var partitions = [(pieces: [Range<Int>], rest: [UInt8])](
+    repeating: ([], []), count: partCount)
 
   init(heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     (self.heldCountMax, self.scratch) = (heldCountMax, scratch)
@@ -59,15 +60,15 @@ struct Repeats {
     let part = mention.key & (Self.partCount - 1)
     var mention = mention
     mention.textByteCount = Int32(text.count)
-    withUnsafeBytes(of: mention) { parts[part].rest += $0 }
-    parts[part].rest += text
-    guard parts[part].rest.count >= Self.pieceByteCount, let file else { return nil }
-    let piece = parts[part].rest
+    withUnsafeBytes(of: mention) { partitions[part].rest += $0 }
+    partitions[part].rest += text
+    guard partitions[part].rest.count >= Self.pieceByteCount, let file else { return nil }
+    let piece = partitions[part].rest
     do { try file.write(piece.span.bytes, at: UInt64(fileByteCount)) } catch {
       throw Self.fault(error)
     }
-    parts[part].pieces.append(fileByteCount..<fileByteCount + piece.count)
-    parts[part].rest = []
+    partitions[part].pieces.append(fileByteCount..<fileByteCount + piece.count)
+    partitions[part].rest = []
     fileByteCount += piece.count
     return nil
   }
@@ -84,7 +85,7 @@ struct Repeats {
   /// Reports the repetitions among the keys that were not held in memory, and forgets all.
   mutating func finish(_ report: (Repeat) throws(FileFault) -> Void) throws(FileFault) {
     held = [:]
-    while let part = parts.popLast() {
+    while let part = partitions.popLast() {
       var firsts: Firsts = [:]
       for range in part.pieces + [0..<0] {
         var bytes = part.rest

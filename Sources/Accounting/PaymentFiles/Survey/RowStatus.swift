@@ -10,10 +10,11 @@ struct RowStatus {
     rjct canc storniert échoué refusé annulé fallido rechazado
     """)
   /// Statuses that mean "paid", in addition to the words with which banks mark booked entries.
-  private static let paid: Set<String> = BankWords.set("applied approved accepted confirmed sent")
+  private static let paidStatuses: Set<String> = BankWords.set(
+    "applied approved accepted confirmed sent")
   /// Statuses of payments that are still due. They are paid in a file of payouts, but have moved no
   /// money in an imported history.
-  private static let due: Set<String> = BankWords.set(
+  private static let dueStatuses: Set<String> = BankWords.set(
     """
     new open offen ready due unpaid pending queued created scheduled processing authorized \
     authorised pdng inflight
@@ -27,7 +28,9 @@ struct RowStatus {
 
   /// Returns whether a status says that a row must not move money.
   static func isUnpaid(_ text: [UInt8], inHistory: Bool) -> Bool {
-    BankWords.words(text).contains { failures.contains($0) || inHistory && due.contains($0) }
+    BankWords.words(text).contains {
+      failures.contains($0) || inHistory && dueStatuses.contains($0)
+    }
   }
 
   mutating func take(_ row: FileRow) throws(FileFault) {
@@ -36,8 +39,8 @@ struct RowStatus {
     isMixed = isMixed || first.map(BankWords.key) ?? key != key
     first = first ?? text
     let isKnown: Bool =
-      key.isEmpty || BankWords.booked.contains(key) || Self.paid.contains(key)
-      || Self.due.contains(key)
+      key.isEmpty || BankWords.booked.contains(key) || Self.paidStatuses.contains(key)
+      || Self.dueStatuses.contains(key)
     if !isKnown, unknown == nil { unknown = (row.line, text) }
     guard isMixed, let unknown else { return }
     throw FileFault(

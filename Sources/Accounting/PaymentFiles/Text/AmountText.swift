@@ -20,7 +20,7 @@ package struct AmountText {
 
   /// Parses an amount, or returns nil if it is invalid with either decimal mark.
   package init?(_ written: [UInt8]) {
-    let text = written.allSatisfy { $0 < 0x80 } ? written : Self.plain(written)
+    let text = written.allSatisfy { $0 < 0x80 } ? written : Self.withASCIIPunctuation(written)
     guard var first = text.firstIndex(where: \.isDigit), let last = text.lastIndex(where: \.isDigit)
     else { return nil }
     // The point in `.50` is a mark; that in `Fr.50` belongs to the symbol.
@@ -56,13 +56,15 @@ package struct AmountText {
   /// Removes the currency code from an amount if the code contains digits, as in `2.5 ERC20`.
   static func text(_ written: [UInt8], without code: String) -> [UInt8] {
     guard code.utf8.contains(where: \.isDigit) else { return written }
-    let words = plain(written).split(separator: 0x20).filter { Array($0).text.uppercased() != code }
+    let words = withASCIIPunctuation(written).split(separator: 0x20).filter {
+      Array($0).text.uppercased() != code
+    }
     return Array(words.joined(separator: [0x20]))
   }
 
   /// The first word, if it has letters and then digits: `USD1 250.75` may be in USD or in USD1.
   var possibleCode: String? {
-    let words: [ArraySlice<UInt8>] = Self.plain(written).split(separator: 0x20)
+    let words: [ArraySlice<UInt8>] = Self.withASCIIPunctuation(written).split(separator: 0x20)
     guard words.count > 1, symbol.count >= 3, words[0].last?.isDigit == true,
       words[0].contains(where: { ($0 | 0x20) &- 0x61 < 26 })
     else { return nil }
@@ -70,7 +72,7 @@ package struct AmountText {
   }
 
   /// Returns the text with typographic spaces, apostrophes and minus signs as those of ASCII.
-  private static func plain(_ text: [UInt8]) -> [UInt8] {
+  private static func withASCIIPunctuation(_ text: [UInt8]) -> [UInt8] {
     text.text.unicodeScalars.flatMap { scalar -> [UInt8] in
       switch scalar {
       case _ where scalar.properties.isWhitespace: [0x20]

@@ -3,7 +3,7 @@ import LedgerRecords
 /// What a name such as `Amount (EUR)` says of the amounts under it.
 struct AmountUnit {
   /// Codes that are also words. They count only in capitals, and last or before `amount`.
-  private static let words = [
+  private static let codesThatAreWords = [
     "all", "bob", "cup", "gel", "mad", "mop", "pen", "rub", "sos", "top", "try",
   ]
   private static let scales = [
@@ -55,7 +55,8 @@ struct AmountUnit {
         token == tokens.last || tokens.dropFirst().map { $0.lowercased() } == ["amount"]
       return (try? Currency(iso4217: token.uppercased())) != nil
         && (parts.contains(token) || parts.count == 1)
-        && (token == token.uppercased() && standsAlone || !Self.words.contains(token.lowercased()))
+        && (token == token.uppercased() && standsAlone
+          || !Self.codesThatAreWords.contains(token.lowercased()))
     }
     let isEuro: Bool = tokens.contains { ["euro", "euros"].contains($0.lowercased()) }
     // `GBP_VOUCHER` is not GBP, also where it is not known to be a currency.

@@ -7,7 +7,7 @@ import Glibc
 final class Converter {
   private let descriptor: iconv_t
   /// The beginning of a character that the last piece did not end.
-  private var rest: [UInt8] = []
+  private var incompleteCharacter: [UInt8] = []
   /// The number of bytes to skip after an invalid character.
   private let unitByteCount: Int
 
@@ -33,10 +33,10 @@ final class Converter {
   /// Converts the next piece. An empty one is the end.
   func convert(_ piece: [UInt8]) -> [UInt8] {
     guard !piece.isEmpty else {
-      defer { rest = [] }
-      return rest.isEmpty ? [] : [0xff]
+      defer { incompleteCharacter = [] }
+      return incompleteCharacter.isEmpty ? [] : [0xff]
     }
-    var input = rest + piece
+    var input = incompleteCharacter + piece
     var output = [UInt8](repeating: 0, count: 4 * input.count + 16)
     var (inputLeft, outputLeft) = (input.count, output.count)
     input.withUnsafeMutableBytes { input in
@@ -53,7 +53,7 @@ final class Converter {
         }
       }
     }
-    rest = Array(input.suffix(inputLeft))
+    incompleteCharacter = Array(input.suffix(inputLeft))
     output.removeLast(outputLeft)
     return output
   }

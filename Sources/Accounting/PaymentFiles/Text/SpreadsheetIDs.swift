@@ -3,7 +3,7 @@
 package enum SpreadsheetIDs {
   /// The names of the months in English, German, French, Spanish, Italian, Portuguese and Dutch, in
   /// ASCII as ids are.
-  private static let months = """
+  private static let monthNames = """
     january february march april may june july august september october november december januar \
     februar maerz mrz mai juni juli oktober dezember janvier fevrier mars avril juin juillet aout \
     septembre octobre novembre decembre enero febrero marzo abril mayo junio julio agosto \
@@ -13,7 +13,7 @@ package enum SpreadsheetIDs {
     """.split(separator: " ").map { Array($0.utf8) }
 
   private static let monthWords = Set(
-    months.flatMap { [$0, Array($0.prefix(3)), Array($0.prefix(4))] })
+    monthNames.flatMap { [$0, Array($0.prefix(3)), Array($0.prefix(4))] })
 
   /// Returns whether a text is a month's name, or its first three or four letters.
   private static func isMonth(_ word: ArraySlice<UInt8>) -> Bool {

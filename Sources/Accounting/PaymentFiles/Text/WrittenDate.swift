@@ -42,7 +42,7 @@ enum WrittenDate {
 
   /// Parses a value date. If `today` is given, a date too far after it is refused.
   static func day(_ text: [UInt8], today: String?) throws(FileFault) -> Day {
-    let day = if let plain = Day(text: text) { plain } else { try meant(by: text) }
+    let day = if let plain = Day(text: text) { plain } else { try unambiguousDay(by: text) }
     if let today = today.flatMap({ Day(text: $0.utf8) }), day > today + 366 {
       throw FileFault(
         "the date \(text.shown) is read as \(day), which is more than 366 days ahead.")
@@ -77,7 +77,7 @@ enum WrittenDate {
   }
 
   /// Returns the one day that a text means. A time of day may follow it.
-  private static func meant(by text: [UInt8]) throws(FileFault) -> Day {
+  private static func unambiguousDay(by text: [UInt8]) throws(FileFault) -> Day {
     let date = withoutTime(text)
     let parts = date.split { "-./, ".utf8.contains($0) }.map { Array($0).text.lowercased() }
     let numbers = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)

@@ -13,7 +13,7 @@ enum WrittenTime: Equatable {
   /// Reads a text such as ` 23:30:00.5+00`, `T23:30Z` or ` 11:30 PM UTC-5`.
   init(_ written: ArraySlice<UInt8>) {
     var text: ArraySlice<UInt8> = written.drop { !$0.isDigit }
-    var clock: [Int] = Self.numbers(&text)
+    var clock: [Int] = Self.removeNumbers(&text)
     if text.first.map(".,".utf8.contains) == true { text = text.dropFirst().drop(while: \.isDigit) }
     let isAfternoon: Bool = Self.remove("pm", from: &text)
     if isAfternoon || Self.remove("am", from: &text), !clock.isEmpty {
@@ -39,7 +39,7 @@ enum WrittenTime: Equatable {
     let isWest: Bool = remove("-", from: &text) || remove("\u{2212}", from: &text)
     guard isWest || remove("+", from: &text) else { return nil }
     let isJoined: Bool = text.prefix(while: \.isDigit).count > 2
-    var parts: [Int] = numbers(&text)
+    var parts: [Int] = removeNumbers(&text)
     if isJoined, parts.count == 1 { parts = [parts[0] / 100, parts[0] % 100] }
     // The name of the zone may follow.
     guard text.first.map(" [(".utf8.contains) ?? true else { return nil }
@@ -55,7 +55,7 @@ enum WrittenTime: Equatable {
   }
 
   /// Removes up to three numbers that colons separate.
-  private static func numbers(_ text: inout ArraySlice<UInt8>) -> [Int] {
+  private static func removeNumbers(_ text: inout ArraySlice<UInt8>) -> [Int] {
     var found: [Int] = []
     while found.count < 3, case let digits = text.prefix(4).prefix(while: \.isDigit),
       !digits.isEmpty

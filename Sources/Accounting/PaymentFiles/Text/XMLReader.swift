@@ -33,7 +33,7 @@ package final class XMLReader {
   private var silentByteCount = 0
 
   /// The last namespace. Most documents have one.
-  private var space: (bytes: [UInt8], text: String) = ([], "")
+  private var lastNamespace: (bytes: [UInt8], text: String) = ([], "")
 
   /// The text must be UTF-8, whatever it declares.
   package init() throws(FileFault) {
@@ -85,10 +85,12 @@ package final class XMLReader {
     }
     let bytes = UnsafeRawBufferPointer(start: name, count: count)
     let own = bytes[..<max(start - 1, 0)]
-    if !own.elementsEqual(space.bytes) { space = (Array(own), Array(own).text) }
+    if !own.elementsEqual(lastNamespace.bytes) { lastNamespace = (Array(own), Array(own).text) }
     var attributes: [String] = []
     while let text = list[attributes.count] { attributes.append(String(cString: text)) }
-    add(.start(space: space.text, name: String(cString: name + start), attributes: attributes))
+    add(
+      .start(space: lastNamespace.text, name: String(cString: name + start), attributes: attributes)
+    )
   }
 
   /// Parses the next chunk, and returns the events that it completes. An empty chunk marks the end.

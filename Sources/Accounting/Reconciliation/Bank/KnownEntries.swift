@@ -95,9 +95,9 @@ struct KnownEntries {
       pairs.append(Pair(own: [entry.dated(place)], known: [all[twin].dated], isSure: isSure))
     }
     let open: [Dated] = found.indices.filter { found[$0] == .new }.map { booked[$0].dated($0) }
-    let near: [Dated] = unused(near: open, used, countMax: 1000 + 2 * booked.count)
+    let near: [Dated] = unpairedEntries(near: open, used, countMax: 1000 + 2 * booked.count)
     pairs += DatedAmounts.pairs(open, near, within: Self.reach.any, sumsWithin: Self.reach.any)
-      .compactMap { judged(Pair(own: $0.left, known: $0.right), booked, statement) }
+      .compactMap { classify(Pair(own: $0.left, known: $0.right), booked, statement) }
     return decided(pairs, booked, near, statement, shared: shared?.units)
   }
 
@@ -116,7 +116,7 @@ struct KnownEntries {
 
   /// Returns the known entries that are not paired yet, at most `countMax` per day, so that many
   /// small statements do not take quadratic time.
-  private func unused(near open: [Dated], _ used: Set<Int>, countMax: Int) -> [Dated] {
+  private func unpairedEntries(near open: [Dated], _ used: Set<Int>, countMax: Int) -> [Dated] {
     let reach: ClosedRange<Int> = -Self.reach.any...Self.reach.any
     let days: Set<Day> = Set(Set(open.map(\.day)).flatMap { day in reach.map { day + $0 } })
     return days.sorted().flatMap { byDay[$0, default: []].suffix(countMax) }
@@ -124,7 +124,7 @@ struct KnownEntries {
   }
 
   /// Classifies a pair without the help of balances, or returns nil if its entries differ.
-  private func judged(_ pair: Pair, _ booked: [BankEntry], _ statement: ReadStatement) -> Pair? {
+  private func classify(_ pair: Pair, _ booked: [BankEntry], _ statement: ReadStatement) -> Pair? {
     let (own, known) = (booked[pair.own[0].place], all[pair.known[0].place])
     let isSingle: Bool = pair.own.count + pair.known.count == 2
     let isAlike: Bool =

@@ -29,7 +29,7 @@ package struct StatementSeries {
   private(set) var omitted: [Omission: Int] = [:]
 
   /// The entries seen so far, for detecting duplicates; nil if there is only one statement.
-  private var known: KnownEntries?
+  private var seenEntries: KnownEntries?
   /// For each notification, its entries that the statement of their day lacks.
   private var announced: [[BankEntry]] = []
   /// The sum of ``entries``.
@@ -38,11 +38,11 @@ package struct StatementSeries {
   /// The statement that ends last.
   private var last: ReadStatement?
   /// The days of which a statement with both balances has all entries.
-  private var complete: Set<Day> = []
+  private var completeDays: Set<Day> = []
 
   package init(_ statements: [ReadStatement]) {
     let distinct = Self.withPagesJoined(withoutRepetitions(statements))
-    known = distinct.count > 1 ? KnownEntries() : nil
+    seenEntries = distinct.count > 1 ? KnownEntries() : nil
     var unmarked = 0
     for statement in Self.ordered(distinct.filter { !$0.isInterim }) {
       take(statement)
@@ -52,13 +52,13 @@ package struct StatementSeries {
         let end = statement.through.map({ $0.number - (isFinal ? 0 : 1) }),
         end >= max(from.number, unmarked)
       else { continue }
-      complete.formUnion((max(from.number, unmarked)...end).map { Day($0) })
+      completeDays.formUnion((max(from.number, unmarked)...end).map { Day($0) })
       unmarked = end + 1
     }
     if let last, last.isContinued { problems.append("\(last.place): its next page is missing.") }
     for statement in Self.ordered(distinct.filter(\.isInterim)) { take(statement) }
     takeAnnounced()
-    known = nil
+    seenEntries = nil
   }
 
   /// Makes one statement of the pages of a camt.053 that have no balances of their own.
@@ -155,7 +155,7 @@ package struct StatementSeries {
     let booked = statement.entries.filter(\.isBooked)
     isContradictory = isContradictory || !statement.problems.isEmpty
     let findings: [KnownEntries.Finding] =
-      known?.findings(for: booked, in: statement, shared: sharedSum(with: statement))
+      seenEntries?.findings(for: booked, in: statement, shared: sharedSum(with: statement))
       ?? booked.map { _ in .new }
     let (start, earlierSum) = (entries.count, sum)
     var (lacking, parts) = ([BankEntry](), [Int: [BankDetails]]())
@@ -163,11 +163,11 @@ package struct StatementSeries {
       if case .twin(let twin) = finding { parts[twin] = entry.parts }
       if case .part(let batch) = finding { parts[batch, default: []].append(entry.asPart) }
       guard !finding.isKnown else { continue }
-      if statement.isInterim, complete.contains(entry.date) {
+      if statement.isInterim, completeDays.contains(entry.date) {
         lacking.append(entry)
       } else {
         if case .doubtful(let day) = finding { doubts[entries.count] = day }
-        known?.add(entry, of: statement)
+        seenEntries?.add(entry, of: statement)
         entries.append(entry)
         (sum, lastBooked) = (sum + entry.amount, max(lastBooked, entry.date))
       }
@@ -185,7 +185,7 @@ package struct StatementSeries {
   }
 
   /// Returns the last day of a statement. CSV does not show the quiet days at its end.
-  private func reach(of statement: ReadStatement) -> Day {
+  private func lastDay(of statement: ReadStatement) -> Day {
     let through: Day = statement.through ?? .first
     guard statement.format == .csv, through >= lastBooked, let days else { return through }
     return max(through, days.upperBound)
@@ -194,7 +194,7 @@ package struct StatementSeries {
   /// By the balances, the sum of a further statement's entries that are known already.
   private func sharedSum(with statement: ReadStatement) -> BankAmount? {
     guard let closing, last?.closing != nil, let days, !statement.isInterim else { return nil }
-    guard reach(of: statement) >= days.upperBound else { return statement.bookedSum }
+    guard lastDay(of: statement) >= days.upperBound else { return statement.bookedSum }
     return statement.impliedOpening
       .map { closing - $0 }
   }
@@ -248,7 +248,7 @@ package struct StatementSeries {
     let stated = statement.impliedOpening
     // This is the statement's balance just before its first new entry.
     let before = stated.map { $0 + statement.bookedSum - added }
-    let (from, through) = (statement.from ?? .first, reach(of: statement))
+    let (from, through) = (statement.from ?? .first, lastDay(of: statement))
     if let last, let days,
       through < days.upperBound || through == days.upperBound && !isAdding && before != closing
     {

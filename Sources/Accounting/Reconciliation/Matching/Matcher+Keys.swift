@@ -35,7 +35,7 @@ extension Matcher {
 
   /// Returns the unmatched ledger entries whose key of this kind occurs in an unmatched bank entry,
   /// each with that key.
-  private func named(by kind: KeyKind) -> [(entry: Int, key: Int)] {
+  private func entriesNamedByKey(by kind: KeyKind) -> [(entry: Int, key: Int)] {
     var isNamed = table.keys.map { _ in false }
     for probe in openProbes { for key in probes[probe].keys { isNamed[key] = true } }
     return openEntries.compactMap { entry in
@@ -57,7 +57,7 @@ extension Matcher {
   /// Links entries of the same key and amount. Only a key that is unique links beyond the window.
   mutating func match(by kind: KeyKind) {
     var buckets = Groups<KeyAndAmount, Bucket>()
-    for (entry, key) in named(by: kind) {
+    for (entry, key) in entriesNamedByKey(by: kind) {
       buckets.update(.init(key: key, amount: ledger[entry].amount), from: Bucket()) {
         $0.ledger.append(entry)
       }
@@ -137,7 +137,7 @@ extension Matcher {
   /// do.
   mutating func matchSums(by kind: KeyKind, isLast: Bool = false) {
     var buckets = Groups<Int, Bucket>()
-    for (entry, key) in named(by: kind) {
+    for (entry, key) in entriesNamedByKey(by: kind) {
       buckets.update(key, from: Bucket()) { $0.ledger.append(entry) }
     }
     guard !buckets.all.isEmpty else { return }

@@ -15,7 +15,7 @@ struct ProposedEntries {
   /// The proposed payments that are not linked yet.
   private(set) var payments: [Payment]
   /// The proposed payments from the period's first days that the opening balance already includes.
-  private var opened: [Payment] = []
+  private var includedInOpeningBalance: [Payment] = []
   /// The bank's entries and batch parts on the days of the payments, keyed by the stem of their
   /// proposal id.
   private var probes: [String: [Int]] = [:]
@@ -56,8 +56,10 @@ struct ProposedEntries {
 
   /// The entries up to the period's end that were proposed from an earlier statement.
   func bookedEarlier(_ matcher: Matcher) -> [Int] {
-    (opened + payments.filter { $0.day < matcher.days.lowerBound }).flatMap(\.entries)
-      .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
+    (includedInOpeningBalance + payments.filter { $0.day < matcher.days.lowerBound }).flatMap(
+      \.entries
+    )
+    .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
   }
 
   /// Links the proposed payments with unmatched bank entries of the same day and amount, preferring
@@ -100,7 +102,7 @@ struct ProposedEntries {
     for (place, one) in first.enumerated() {
       rest += one.amount
       guard rest == 0 || place == first.count - 1 && rest + others == 0 else { continue }
-      (opened, matcher.carried) = (first[...place].map { payments[$0.place] }, 0)
+      (includedInOpeningBalance, matcher.carried) = (first[...place].map { payments[$0.place] }, 0)
       return remove(Array(first[...place]))
     }
     // A late booking with an old date extends the period into that of an earlier statement, whose
@@ -112,7 +114,7 @@ struct ProposedEntries {
     for (place, one) in all.enumerated() {
       rest += one.amount
       guard rest == 0, probes[payments[one.place].stem] == nil else { continue }
-      (opened, matcher.carried) = (all[...place].map { payments[$0.place] }, 0)
+      (includedInOpeningBalance, matcher.carried) = (all[...place].map { payments[$0.place] }, 0)
       return remove(Array(all[...place]))
     }
   }

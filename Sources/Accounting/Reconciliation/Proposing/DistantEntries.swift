@@ -15,32 +15,34 @@ struct DistantEntries {
 
   private var table: KeyTable = KeyTable()
   /// The entries, keyed by id or reference and by their amount in the bank's sign convention.
-  private var named: [Key: Movement] = [:]
+  private var entriesByName: [Key: Movement] = [:]
   /// For each amount, the last entry that may still be in transit.
-  private var earlier: [Int128: Movement] = [:]
+  private var inTransitByAmount: [Int128: Movement] = [:]
 
   init(_ all: [Movement], _ result: Reconciliation) {
     for one in all where ProposalID.parts(of: one.id) == nil {
       let isEarlier: Bool = one.date < result.firstDay
       guard !isEarlier || result.mayHaveEarlierInTransit else { continue }
       let amount: Int128 = one.amount * result.mirror.sign.factor
-      if isEarlier, earlier[amount]?.date ?? .first <= one.date { earlier[amount] = one }
+      if isEarlier, inTransitByAmount[amount]?.date ?? .first <= one.date {
+        inTransitByAmount[amount] = one
+      }
       for text in [one.id, one.endToEndID, one.reference] where text.utf8.contains(where: \.isDigit)
       {
-        if let key = table.add(text) { named[Key(text: key, amount: amount)] = one }
+        if let key = table.add(text) { entriesByName[Key(text: key, amount: amount)] = one }
       }
     }
   }
 
   /// Returns an entry that may be the same as one at the bank.
   func entry(like one: Dated, _ details: BankDetails) -> Movement? {
-    if let found = earlier[one.amount], found.date + Self.transitDayCountMax >= one.day {
+    if let found = inTransitByAmount[one.amount], found.date + Self.transitDayCountMax >= one.day {
       return found
     }
-    guard !named.isEmpty else { return nil }
+    guard !entriesByName.isEmpty else { return nil }
     return details.searchedTexts.map(MatchText.init)
       .flatMap(table.allKeys(of:))
-      .compactMap { named[Key(text: $0, amount: one.amount)] }.first
+      .compactMap { entriesByName[Key(text: $0, amount: one.amount)] }.first
   }
 }
 

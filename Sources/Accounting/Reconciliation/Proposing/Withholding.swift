@@ -13,7 +13,7 @@ struct Withholding {
   private let wanted: [Dated]
   private let loose: UnmatchedEntries
   /// A reason to withhold all entries, if there is one.
-  private var general: String?
+  private var reasonForAll: String?
   private let strays, proposed, proposedBatches, open, unknown: DatedAmounts
   /// Maps a bank entry to an unmatched ledger entry that equals its sum with other bank entries of
   /// that day.
@@ -21,7 +21,7 @@ struct Withholding {
   private let sameMoney: SameMoney
   private let similar: SimilarEntries
   /// The bank entries that may be duplicates of doubtful entries which the ledger already has.
-  private let repeated: DatedAmounts
+  private let possibleDuplicates: DatedAmounts
   private let distant: DistantEntries
   /// The CSV files of which an entry is matched.
   private let matchedFiles: Set<Int>
@@ -41,7 +41,7 @@ struct Withholding {
       distant + result.mirror.movements.filter { outside.contains($0.number) }, result)
     proposedBatches = DatedAmounts(
       loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
-    repeated = DatedAmounts(
+    possibleDuplicates = DatedAmounts(
       bank.items.indices.compactMap { place in
         guard let day = bank.items[place].mayRepeat, !places.contains(place) else { return nil }
         return Dated(place: place, day: day, amount: bank.items[place].amount)
@@ -74,9 +74,9 @@ struct Withholding {
     // The ledger may have what lies between two statements.
     let isBridged: Bool = result.ledgerClosing + sum == bank.closing
     if result.isSignDoubtful {
-      general = "the sign of the account is in doubt"
+      reasonForAll = "the sign of the account is in doubt"
     } else if bank.isContradictory || bank.areInConflict && !isBridged {
-      general = "the statements conflict with their own balances or totals"
+      reasonForAll = "the statements conflict with their own balances or totals"
     }
   }
 
@@ -113,11 +113,11 @@ struct Withholding {
   /// Returns why a wanted entry is withheld, or nil if it is not. `isChecked` means that a person
   /// has found that it is new.
   func reason(at position: Int, isChecked: Bool) -> String? {
-    guard general == nil, !isChecked else { return general }
+    guard reasonForAll == nil, !isChecked else { return reasonForAll }
     let one: Dated = wanted[position]
     if let doubt = doubt(about: one) { return doubt }
-    if let same = equal(to: one) { return "the ledger may have it as \(same.id)" }
-    var related: Int? = related(to: one)?.place
+    if let same = entryWithSameAmount(to: one) { return "the ledger may have it as \(same.id)" }
+    var related: Int? = overlappingEntry(to: one)?.place
     switch sameMoney.findings[position] {
     case .entry(let place): related = place
     case .cutOff: return "too many entries are unmatched to rule out that the ledger has it"
@@ -135,7 +135,7 @@ struct Withholding {
   private func doubt(about one: Dated) -> String? {
     let item: BankItem = result.bank.items[one.place]
     if item.mayRepeat != nil
-      || repeated.beside(one, within: item.entry.isBatch ? result.window : 0) != nil
+      || possibleDuplicates.beside(one, within: item.entry.isBatch ? result.window : 0) != nil
     {
       return "another statement may have the same entry"
     }
@@ -148,21 +148,23 @@ struct Withholding {
   }
 
   /// Returns an entry of the ledger with the same amount.
-  private func equal(to one: Dated) -> Movement? {
+  private func entryWithSameAmount(to one: Dated) -> Movement? {
     let (far, window) = (Matcher.transitDayCountMax, result.window)
     let details: BankDetails = result.bank.items[one.place].entry.details
     let reversed: Dated = Dated(place: one.place, day: one.day, amount: -one.amount)
     let found: Dated? = [
-      strays.equal(to: one, within: far), open.equal(to: one, within: far),
+      strays.equal(to: one, within: far),
+      open.equal(to: one, within: far),
       loose.recurs(one, details) ? nil : proposed.equal(to: one, within: 2 * window),
-      strays.equal(to: reversed, within: window), open.equal(to: reversed, within: window),
+      strays.equal(to: reversed, within: window),
+      open.equal(to: reversed, within: window),
     ].lazy.compactMap(\.self).first
     return found.map { result.ledger[$0.place] } ?? distant.entry(like: one, details)
   }
 
   /// Returns an entry that may include this one or be a part of it, although no sum shows that. The
   /// other parts may be in another statement.
-  private func related(to one: Dated) -> Dated? {
+  private func overlappingEntry(to one: Dated) -> Dated? {
     let (entry, window) = (result.bank.items[one.place].entry, result.window)
     let month: Int = max(window, Matcher.monthDayCount)
     return [

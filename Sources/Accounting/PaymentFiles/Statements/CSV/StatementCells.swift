@@ -56,7 +56,7 @@ struct StatementCells {
       guard !written.isEmpty else { continue }
       for date in written.map(WrittenDate.withoutTime) { dates[date] = dates[date] ?? row.line }
       for field in [StatementField.amount, .debit, .credit, .balance] {
-        guard let (text, _) = Self.amount(row[places[field]]) else { continue }
+        guard let (text, _) = Self.parseAmount(row[places[field]]) else { continue }
         mark = mark ?? text.mark
         if symbol == nil, !text.symbol.isEmpty { symbol = text.symbol }
       }
@@ -98,15 +98,15 @@ struct StatementCells {
     }
     let account: String = row[columns.places[.account]].bankText()
     (line.account, line.currency) = (account.isEmpty ? nil : account, try currency(row))
-    line.debit = try number(.debit, line)?.value
-    line.credit = try number(.credit, line)?.value
-    if line.debit ?? line.credit == nil, let (value, isMarked) = try number(.amount, line) {
+    line.debit = try parseNumber(.debit, line)?.value
+    line.credit = try parseNumber(.credit, line)?.value
+    if line.debit ?? line.credit == nil, let (value, isMarked) = try parseNumber(.amount, line) {
       (line.amount, line.isMarked) = (value, isMarked)
     }
-    line.fee = try number(.fee, line)?.value
+    line.fee = try parseNumber(.fee, line)?.value
     if !line.hasAmount, line.fee ?? .zero != .zero { line.amount = .zero }
     if row[columns.places[.balance]].contains(where: \.isDigit),
-      let (value, isMarked) = try number(.balance, line)
+      let (value, isMarked) = try parseNumber(.balance, line)
     {
       line.balance = isReversed && !isMarked ? -value : value
     }
@@ -224,7 +224,7 @@ struct StatementCells {
   }
 
   /// Parses an amount, and the direction that a suffix such as DR gives it.
-  private static func amount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool?)? {
+  private static func parseAmount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool?)? {
     guard !cell.isEmpty else { return nil }
     let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed())
     let isDebit: Bool? = word.isEmpty ? nil : BankWords.isDebit(BankWords.key(word))
@@ -232,7 +232,7 @@ struct StatementCells {
   }
 
   /// Parses the number in a cell, or returns nil if the cell is empty or a dash.
-  private func number(_ field: StatementField, _ line: TableLine) throws(FileFault)
+  private func parseNumber(_ field: StatementField, _ line: TableLine) throws(FileFault)
     -> (value: BankAmount, isMarked: Bool)?
   {
     let (row, code) = (line.row, line.currency)
@@ -242,7 +242,7 @@ struct StatementCells {
       return nil
     }
     if cell.count <= 3, ["", "-", "--", "–", "—"].contains(cell.text) { return nil }
-    guard let (text, isDebit) = Self.amount(cell) else {
+    guard let (text, isDebit) = Self.parseAmount(cell) else {
       throw FileFault(line: row.line, "\(cell.shown) is not an amount: write it like 1250.50.")
     }
     let number: [UInt8]

@@ -106,7 +106,7 @@ struct TableReader {
         groups[groups.count - 1].statement.currency = key[1]
       }
       let group: Int = places[key] ?? groups.count - 1
-      if try !take(place, isAtEnd: place > lastDated, answers, into: &groups[group]) {
+      if try !addRow(place, isAtEnd: place > lastDated, answers, into: &groups[group]) {
         undated.append((line, group))
       }
     }
@@ -126,7 +126,7 @@ struct TableReader {
 
   /// Adds a row. Returns false if it has an amount but no date, and is not a total of the rows
   /// above it.
-  private func take(
+  private func addRow(
     _ place: Int, isAtEnd: Bool, _ answers: Questions.Answers, into rows: inout StatementRows
   ) throws(FileFault) -> Bool {
     let line: TableLine = lines[place]
