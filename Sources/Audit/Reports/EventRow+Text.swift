@@ -79,14 +79,14 @@ extension CSVLine {
     if operation?.isGroup == true, row.member == nil {
       for _ in 1...4 { field("") }
     } else {
-      money(row, content)
+      appendPosting(row, content)
     }
     field(name: operation?.reference(member: row.member) ?? [])
     field(text: isPayment ? "" : try row.text(record, in: records))
   }
 
   /// Appends the sender, the receiver, the amount and the currency, as far as the row has one each.
-  private mutating func money(_ row: EventRow, _ content: (any OperationContent)?) {
+  private mutating func appendPosting(_ row: EventRow, _ content: (any OperationContent)?) {
     let (asked, only) = (content?.transfer, row.steps.count == 1 ? row.steps.first : nil)
     field(name: (only?.sender ?? asked?.sender)?.name ?? [])
     field(name: (only?.receiver ?? asked?.receiver)?.name ?? [])

@@ -7,13 +7,13 @@ import Synchronization
 final class UnsealedBatches: Sendable {
   /// A cache of the segment that was read last. For each batch with events, it has the last
   /// sequence and the position before the batch.
-  private struct Known {
+  private struct CachedSegment {
     let id: SegmentID
     let segment: ScannedSegment
     var starts: [(last: EventSequence, before: SegmentSummary)] = []
   }
 
-  private let known = Mutex<Known?>(nil)
+  private let known = Mutex<CachedSegment?>(nil)
 
   /// Returns the batch with an event, or nil if the segment does not have it.
   func batch(
@@ -22,7 +22,7 @@ final class UnsealedBatches: Sendable {
   ) throws(LogError) -> LoggedBatch? {
     var found = known.withLock { $0?.id == id ? $0 : nil }
     if found == nil, let segment = try scanner.open(id, successor: nil) {
-      var read = Known(id: id, segment: segment)
+      var read = CachedSegment(id: id, segment: segment)
       var iterator = SegmentIterator(segment)
       // The caller reports damage when it gets there.
       while case let before = iterator.summary, let header = try? iterator.next() {

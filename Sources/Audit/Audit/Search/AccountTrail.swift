@@ -6,7 +6,7 @@ import Bytes
 package struct AccountTrail {
   /// The operations and members so far that concern the account, and their groups. A busy account
   /// has millions, so only randomly keyed 64-bit hashes of their names are kept.
-  private var known: Set<Int> = []
+  private var relevantSteps: Set<Int> = []
   /// Whether any record so far has named another operation.
   private(set) var hasReferences = false
 
@@ -20,7 +20,7 @@ package struct AccountTrail {
   ) -> Bool {
     if record.isPayment {
       guard client.concerns(name, in: records) else { return false }
-      if isFirst { known.insert(StepName(client.id(in: records)).hashValue) }
+      if isFirst { relevantSteps.insert(StepName(client.id(in: records)).hashValue) }
       return true
     }
     let operation = client.operation(in: records)
@@ -28,14 +28,15 @@ package struct AccountTrail {
     for (place, member) in operation.members.enumerated() {
       let original = member.references.first?.name.hashValue
       if original != nil { hasReferences = true }
-      guard original.map(known.contains) ?? member.accounts.contains(where: { $0.name == name })
+      guard
+        original.map(relevantSteps.contains) ?? member.accounts.contains(where: { $0.name == name })
       else {
         continue
       }
       isFound = true
       guard isFirst else { break }
-      known.insert(StepName(operation.id).hashValue)
-      if operation.isGroup { known.insert(StepName(operation.id, member: place).hashValue) }
+      relevantSteps.insert(StepName(operation.id).hashValue)
+      if operation.isGroup { relevantSteps.insert(StepName(operation.id, member: place).hashValue) }
     }
     return isFound
   }

@@ -9,7 +9,7 @@ import SegmentLog
 /// A first pass over the records finds the annotated ids, so the replay keeps no other operation.
 struct AnnotationSearch {
   /// An operation that will match if annotations give it the pairs that it lacks.
-  private struct Waiting {
+  private struct PartialMatch {
     let decided: DecidedOperation
     let event: FoundEvent
     var filter: OperationFilter
@@ -21,7 +21,7 @@ struct AnnotationSearch {
   private var annotated: Set<TransactionID> = []
   private var withPair: Set<TransactionID> = []
   private var targets: [TransactionID: AnnotationTarget] = [:]
-  private var waiting: [TransactionID: Waiting] = [:]
+  private var waiting: [TransactionID: PartialMatch] = [:]
   /// The operations that match only through their annotations.
   private(set) var found: [FoundEvent] = []
 
@@ -76,7 +76,7 @@ struct AnnotationSearch {
     if withPair.remove(id) != nil, filter.includes(time), !filter.matches(decided, originals),
       filter.without(filter.pairs).matches(decided, originals)
     {
-      waiting[id] = Waiting(decided: decided, event: event(), filter: filter)
+      waiting[id] = PartialMatch(decided: decided, event: event(), filter: filter)
     }
   }
 }

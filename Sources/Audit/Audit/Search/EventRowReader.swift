@@ -5,7 +5,7 @@ package import Reports
 /// Makes the rows of replayed events. To name the hold of an expiry, it must have seen every event.
 package struct EventRowReader {
   /// The open holds. The record of an expiry has only its hold's place in the log.
-  private var ids: [StepID: TransactionID] = [:]
+  private var openHoldIDs: [StepID: TransactionID] = [:]
   private var places: [StepName: StepID] = [:]
 
   package init() {}
@@ -16,7 +16,7 @@ package struct EventRowReader {
   ) -> EventRow {
     var row = EventRow(event, ledger)
     guard event.hasEntries else { return row }
-    if let hold = event.expiredHold(in: records), let id = ids.removeValue(forKey: hold) {
+    if let hold = event.expiredHold(in: records), let id = openHoldIDs.removeValue(forKey: hold) {
       places[StepName(id, member: hold.member)] = nil
       row.part = .expiry(of: id)
     } else if let operation = event.operation(in: records) {
@@ -30,11 +30,12 @@ package struct EventRowReader {
     let content = operation.members[member ?? 0]
     if entry.type == .hold {
       let place = StepID(entry.sequence, member: member)
-      (ids[place], places[StepName(operation.id, member: member)]) = (operation.id, place)
-    } else if !ids.isEmpty, entry.type == .void || (content as? CaptureOperation)?.isFinal == true,
+      (openHoldIDs[place], places[StepName(operation.id, member: member)]) = (operation.id, place)
+    } else if !openHoldIDs.isEmpty,
+      entry.type == .void || (content as? CaptureOperation)?.isFinal == true,
       let name = operation.original(of: entry), let place = places.removeValue(forKey: name)
     {
-      ids[place] = nil
+      openHoldIDs[place] = nil
     }
   }
 }

@@ -36,7 +36,7 @@ struct EntryColumn: Sendable {
       }
     let own = EntryColumn(name: field.name, type: type) { entry, table in
       switch entry[field] {
-      case .absent: table.absent(type)
+      case .absent: table.appendAbsent(type)
       case .text(let bytes), .object(let bytes): table.bytes(bytes)
       case .word(let text): table.text(text)
       case .integer(let number): table.number(number)
@@ -71,7 +71,7 @@ struct EntryColumn: Sendable {
 
 extension ArrowTable {
   /// Adds null, or false for a boolean.
-  fileprivate func absent(_ type: ArrowType) {
+  fileprivate func appendAbsent(_ type: ArrowType) {
     switch type {
     case .integer, .time: integer(nil)
     case .text, .bytes: text(nil)

@@ -41,7 +41,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
   private var clocks: (any SegmentClockFigures)?
   private var ledger: LedgerCheck?
   /// The last batch that was replayed.
-  private var replayed: BatchHeader?
+  private var lastReplayed: BatchHeader?
   private var summary = SegmentFindings()
 
   /// Prepares to read the segment `id` in `directory`.
@@ -137,10 +137,10 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     }
     let check = checker.check
     guard var ledger = ledger.take() else { return .read(check, nil) }
-    var replay = replayed?.index == check.summary.lastIndex ? ledger.end(check) : ledger.replay
+    var replay = lastReplayed?.index == check.summary.lastIndex ? ledger.end(check) : ledger.replay
     replay.compareIndex()
-    if let replayed, replay.fault == nil || replay.isContradicted {
-      try fill(from: ledger.state, after: replayed)
+    if let lastReplayed, replay.fault == nil || replay.isContradicted {
+      try fill(from: ledger.state, after: lastReplayed)
     }
     // The claims may be at fault, and not the footer.
     summary.take(replay)
@@ -151,7 +151,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     guard var check = ledger.take() else { return }
     do { try check.apply(batch) } catch { throw AuditError(error, directory: directory) }
     if check.replay.fault == nil {
-      replayed = batch.header
+      lastReplayed = batch.header
       if check.state.listing == .all {
         let (rows, records) = (
           EventRows(operations: tables[.operations], entries: tables[.entries]), batch.records

@@ -46,24 +46,24 @@ struct ClaimsJoin {
   /// The first event of each segment.
   private let firsts: [EventSequence]
   /// The ledger head that the most recently processed segment assumed at its start.
-  private var head: [[UInt8]]?
+  private var assumedHead: [[UInt8]]?
   /// For each account, the state that the earliest processed segment assumed at its start.
   private var accounts: [Digest256: Digest256] = [:]
   private var steps: [Digest256: Digest256] = [:]
   /// For each segment, the claims that later segments make about its transaction ids.
-  private var known: [[IDRow]]
+  private var idClaims: [[IDRow]]
 
   /// Creates an empty join. `firsts` has the first sequence of each segment.
   init(firsts: [EventSequence]) {
     self.firsts = firsts
-    known = Array(repeating: [], count: firsts.count)
+    idClaims = Array(repeating: [], count: firsts.count)
   }
 
   /// Processes the next earlier segment. Returns the claims of later segments about its ids, which
   /// the caller must prove, or nil if its final state is not what they assumed.
   mutating func take(_ use: SegmentUse, at position: Int) -> [IDRow]? {
-    guard head == nil || head == use.closing else { return nil }
-    head = use.opening
+    guard assumedHead == nil || assumedHead == use.closing else { return nil }
+    assumedHead = use.opening
     for fact in use.accounts {
       let later = accounts.updateValue(fact.opening, forKey: fact.key)
       guard later ?? fact.closing == fact.closing else { return nil }
@@ -77,10 +77,10 @@ struct ClaimsJoin {
     for row in use.ids where row.role != .absent {
       let count = partition(position) { firsts[$0] <= row.recordedAt }
       guard count > 0 else { return nil }
-      known[count - 1].append(row)
+      idClaims[count - 1].append(row)
     }
-    defer { known[position] = [] }
-    return known[position]
+    defer { idClaims[position] = [] }
+    return idClaims[position]
   }
 
   /// Whether every remaining assumption is that something did not exist yet. This must hold once

@@ -64,7 +64,7 @@ final class NoveltyBuckets: Sendable {
     }
     // Use a different hash function than the one that chose this bucket.
     let next = seed &* 0x9e37_79b9_7f4a_7c15 &+ 1
-    if claims.count > heldCountMax, let parts = try divide(claims, seed: next) {
+    if claims.count > heldCountMax, let parts = try splitBucket(claims, seed: next) {
       for part in parts.buckets.indices where try !parts.isConsistent(bucket: part) { return false }
       return true
     }
@@ -73,7 +73,7 @@ final class NoveltyBuckets: Sendable {
 
   /// Splits a bucket further. Returns nil if all claims land in one part, as those of a single id
   /// always do.
-  private func divide(
+  private func splitBucket(
     _ claims: SpilledArray<IDNovelty>, seed: UInt64
   ) throws(AuditError) -> NoveltyBuckets? {
     let count = min(Self.countMax, claims.count / heldCountMax + 1)

@@ -61,8 +61,8 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   /// proven.
   func run() -> ProvenReplay? {
     turns.last?.signal()
-    spread(ids.count) { [self] number in try replay(ids.count - 1 - number) }
-    spread(NoveltyBuckets.countMax) { [self] in try novelties.isConsistent(bucket: $0) }
+    runInParallel(ids.count) { [self] number in try replay(ids.count - 1 - number) }
+    runInParallel(NoveltyBuckets.countMax) { [self] in try novelties.isConsistent(bucket: $0) }
     var (join, proven) = joined.withLock { $0 }
     guard !hasGivenUp.load(ordering: .relaxed), join.beginsEmpty else { return nil }
     proven.results.reverse()
@@ -70,7 +70,7 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   }
 
   /// Calls `work` with the numbers below `count`, in ascending order, until one call fails.
-  private func spread(_ count: Int, _ work: @escaping @Sendable (Int) throws -> Bool) {
+  private func runInParallel(_ count: Int, _ work: @escaping @Sendable (Int) throws -> Bool) {
     let numbers = Mutex((0..<count).makeIterator())
     let take: @Sendable () -> Void = { [self] in
       while !hasGivenUp.load(ordering: .relaxed), let number = numbers.withLock({ $0.next() }) {
@@ -127,12 +127,13 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     }
     next.take()?.signal()
     guard let known else { return false }
-    return try prove(known, of: ledger.state, absent: use.ids.filter { $0.role == .absent })
+    return try idsMatchClaims(
+      known, of: ledger.state, absent: use.ids.filter { $0.role == .absent })
   }
 
   /// Returns whether the ids that a segment introduced match what later segments claim about them.
   /// It also adds them, and the ids that it found absent, to ``novelties``.
-  private func prove(
+  private func idsMatchClaims(
     _ known: [IDRow], of ledger: borrowing LedgerState, absent: [IDRow]
   ) throws(AuditError) -> Bool {
     var unproven = known.sorted { $0.recordedAt < $1.recordedAt }[...]

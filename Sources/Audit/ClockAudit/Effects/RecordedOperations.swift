@@ -28,7 +28,7 @@ struct RecordedOperations: Sendable {
   var period: Range<Int64>?
   private var bytes: [UInt8] = []
   /// Where each record begins in `bytes`, and where the last one ends.
-  private var offsets: [Int] = [0]
+  private var recordOffsets: [Int] = [0]
   private var batches: [Batch] = []
   /// The open hold with the earliest deadline after the last batch.
   private var nextExpiry: (deadline: Int64, hold: StepID)?
@@ -69,7 +69,7 @@ struct RecordedOperations: Sendable {
     while let record = try? cursor.next(in: records) {
       if record.isFromClient {
         records.extracting(record.bytes).withUnsafeBytes { bytes.append(contentsOf: $0) }
-        offsets.append(bytes.count)
+        recordOffsets.append(bytes.count)
         sequences.append(sequence)
       } else if record.kind?.type.changesCluster == true {
         records.extracting(record.bytes).withUnsafeBytes { changes.append(contentsOf: $0) }
@@ -98,7 +98,7 @@ struct RecordedOperations: Sendable {
   fileprivate func read<Value>(
     _ index: Int, _ body: (Record, borrowing RawSpan) throws -> Value?
   ) -> Value {
-    let record = bytes.span.bytes.extracting(offsets[index]..<offsets[index + 1])
+    let record = bytes.span.bytes.extracting(recordOffsets[index]..<recordOffsets[index + 1])
     guard let value = try? body(Record(firstOf: record), record) else {
       preconditionFailure("the ledger has read this record")
     }
@@ -193,8 +193,9 @@ struct RecordedOperations: Sendable {
   /// Returns a record for a replay. A closing may name an event, and a replay numbers its events
   /// differently. `batchEnds` are the replay's last sequence after each number of batches so far.
   private func record(_ index: Int, batchEnds: [EventSequence]) -> ArraySlice<UInt8> {
-    let logged: ArraySlice<UInt8> = bytes[offsets[index]..<offsets[index + 1]]
-    guard logged[offsets[index] + Record.headerByteCount - 1] == EventKind.closePeriod.rawValue,
+    let logged: ArraySlice<UInt8> = bytes[recordOffsets[index]..<recordOffsets[index + 1]]
+    guard
+      logged[recordOffsets[index] + Record.headerByteCount - 1] == EventKind.closePeriod.rawValue,
       case var operation = operation(index), var closing = operation.content.closing,
       let seen = closing.unchangedSince, seen < sequences[index], seen >= before
     else { return logged }

@@ -7,11 +7,13 @@ struct LateEntries<Element: TimelineElement> {
 
   private var waiting: Heap<Element> = Heap()
   /// The last entry that was shown in order.
-  private var last: Element?
+  private var lastInOrder: Element?
 
   /// Stores an entry. Returns false if a later entry has already been shown.
   mutating func add(_ element: Element) -> Bool {
-    guard last.map({ $0 < element }) ?? true, waiting.count < Self.countMax else { return false }
+    guard lastInOrder.map({ $0 < element }) ?? true, waiting.count < Self.countMax else {
+      return false
+    }
     waiting.insert(element)
     return true
   }
@@ -20,7 +22,7 @@ struct LateEntries<Element: TimelineElement> {
   /// merged entry until it returns nil.
   mutating func next(before merged: Element?) -> Element? {
     guard let first = waiting.min, merged.map({ first < $0 }) ?? true else {
-      last = merged ?? last
+      lastInOrder = merged ?? lastInOrder
       return nil
     }
     return waiting.popMin()

@@ -15,7 +15,7 @@ indirect enum FlatValue {
   var buffer: [UInt8] {
     var writer = ByteWriter()
     writer.integer(UInt32(0))
-    writer.refer(from: 0, to: self)
+    writer.appendReferenced(from: 0, to: self)
     writer.align(to: 0)
     return writer.bytes
   }
@@ -26,7 +26,7 @@ extension ByteWriter {
   mutating func align(to remainder: Int) { while count % 8 != remainder { integer(UInt8(0)) } }
 
   /// Appends a value, and writes its distance at `place`. References point forward only.
-  fileprivate mutating func refer(from place: Int, to value: FlatValue) {
+  fileprivate mutating func appendReferenced(from place: Int, to value: FlatValue) {
     let start = append(value)
     patch(UInt32(start - place), at: place)
   }
@@ -47,7 +47,9 @@ extension ByteWriter {
       for number in pairs.flatMap({ [$0.0, $0.1] }) { integer(Int64(number)) }
     case .tables(let tables):
       for _ in 0...tables.count { integer(UInt32(tables.count)) }
-      for (place, table) in tables.enumerated() { refer(from: start + 4 + 4 * place, to: table) }
+      for (place, table) in tables.enumerated() {
+        appendReferenced(from: start + 4 + 4 * place, to: table)
+      }
     }
     return start
   }
@@ -66,7 +68,7 @@ extension ByteWriter {
     }
     for case (let place, let field?) in fields.enumerated() {
       if case .integer = field { continue }
-      refer(from: start + 8 + 8 * place, to: field)
+      appendReferenced(from: start + 8 + 8 * place, to: field)
     }
     return start
   }
