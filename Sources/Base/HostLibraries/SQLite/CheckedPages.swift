@@ -13,27 +13,29 @@ final class CheckedPages: Sendable {
   private static let byInode: Mutex<[[UInt]: Known]> = Mutex([:])
 
   /// The checksums of the pages in the write-ahead log, by their offsets.
-  fileprivate let logged: Mutex<[Int64: UInt64]> = Mutex([:])
+  fileprivate let walChecksums: Mutex<[Int64: UInt64]> = Mutex([:])
   /// The files do not grow if that would leave less free space on the disk.
   let freeByteCountMin: Atomic<UInt64> = Atomic(0)
   /// The file that repeats the checksum of each page of the database; zero where it is not known.
   /// A page whose last write was lost has a valid checksum of its own, but not this one.
-  fileprivate let sums: Int32
+  fileprivate let checksumFile: Int32
 
-  private init(_ path: String) { sums = open(path + "-sums", O_RDWR | O_CREAT | O_CLOEXEC, 0o666) }
+  private init(_ path: String) {
+    checksumFile = open(path + "-sums", O_RDWR | O_CREAT | O_CLOEXEC, 0o666)
+  }
 
-  deinit { if sums >= 0 { close(sums) } }
+  deinit { if checksumFile >= 0 { close(checksumFile) } }
 
   /// Returns whether a page is the one that was written last. The first is exempt: after a crash,
   /// SQLite reads it before it has found the newer one in its log.
   fileprivate func isCurrent(_ sum: UInt64, at offset: Int64) -> Bool {
     var known: UInt64 = 0
-    return offset == 0 || pread(sums, &known, 8, Self.place(offset)) != 8 || known == 0
+    return offset == 0 || pread(checksumFile, &known, 8, Self.place(offset)) != 8 || known == 0
       || known == sum
   }
 
   fileprivate func record(_ sum: UInt64, at offset: Int64) -> Bool {
-    withUnsafeBytes(of: sum) { pwrite(sums, $0.baseAddress, 8, Self.place(offset)) == 8 }
+    withUnsafeBytes(of: sum) { pwrite(checksumFile, $0.baseAddress, 8, Self.place(offset)) == 8 }
   }
 
   private static func place(_ offset: Int64) -> Int { Int(offset) / Int(pageByteCount) * 8 }
@@ -119,7 +121,7 @@ final class CheckedFile {
     let sync: Sync = { file, flags in
       let own: CheckedFile = CheckedFile.of(file).takeUnretainedValue()
       // If this fails, a checksum will not fit after a power cut, which counts as damage.
-      if !own.isLog { fdatasync(own.pages.sums) }
+      if !own.isLog { fdatasync(own.pages.checksumFile) }
       return (CheckedFile.word(CheckedFile.syncPlace, of: own.original) as Sync)(file, flags)
     }
     methods.initialize(from: original, count: Self.methodWordCount)
@@ -176,7 +178,7 @@ final class CheckedFile {
       let stored = bytes.loadUnaligned(fromByteOffset: Self.contentByteCount, as: UInt64.self)
       return stored == sum && pages.isCurrent(sum, at: start) ? 0 : Self.corrupt
     }
-    return pages.logged.withLock { known in
+    return pages.walChecksums.withLock { known in
       // A recovery reads whole frames, and checks them itself.
       if isFrame, known[start] == nil { known[start] = sum }
       return known[start] == sum ? 0 : Self.corrupt
@@ -189,13 +191,13 @@ final class CheckedFile {
     if isLog, offset == 0 {
       // SQLite has restarted the write-ahead log.
       allowedEnd = 0
-      pages.logged.withLock { $0 = [:] }
+      pages.walChecksums.withLock { $0 = [:] }
     }
     guard hasRoom(upTo: offset + Int64(count)) else { return Self.full }
     if count == CheckedPages.pageByteCount {
       let sum: UInt64 = Self.checksum(bytes, at: offset)
       if isLog {
-        pages.logged.withLock { $0[offset] = sum }
+        pages.walChecksums.withLock { $0[offset] = sum }
       } else {
         guard pages.record(sum, at: offset) else { return Self.full }
         bytes.storeBytes(of: sum, toByteOffset: Self.contentByteCount, as: UInt64.self)
