@@ -30,7 +30,7 @@ public final class LedgerClient: Sendable {
   private let makeKey: (@Sendable () async -> String)?
   private let silent = SilentNodes()
   /// The cluster as it was last seen, with every node that has confirmed that it belongs to it.
-  private let known = Mutex<ClusterView?>(nil)
+  private let lastSeenCluster = Mutex<ClusterView?>(nil)
 
   /// Creates a client that has not connected yet. Call ``close()`` when it is no longer needed.
   public convenience init(_ options: Options) throws(ClientError) {
@@ -172,7 +172,7 @@ public final class LedgerClient: Sendable {
   private func nodes(
     _ http: NodeClient, isStale: Bool, within limit: Duration, _ causes: inout [String: String]
   ) async throws(ClientError) -> Found? {
-    let last = known.withLock { $0 }
+    let last = lastSeenCluster.withLock { $0 }
     if let last, !isStale, !last.isLedgerPending { return Found(nodes: last.nodes) }
     guard limit > .milliseconds(50) else { return nil }
     let found = last?.nodes ?? []
@@ -202,7 +202,7 @@ public final class LedgerClient: Sendable {
       (view.ledger, view.isLedgerPending) = (ledger, false)
       for place in view.nodes.indices { view.nodes[place].ledger = ledger }
     }
-    known.withLock { $0 = view }
+    lastSeenCluster.withLock { $0 = view }
     return Found(nodes: view.nodes)
   }
 }

@@ -78,7 +78,7 @@ package struct NodeRounds {
   private let silent: SilentNodes
   private let deadline: ContinuousClock.Instant
   /// The nodes that are left in this round.
-  private var left: ArraySlice<NodeAddress>
+  private var remainingNodes: ArraySlice<NodeAddress>
   private var round = 0
   private var retryAfter: Duration?
 
@@ -90,14 +90,14 @@ package struct NodeRounds {
   ) {
     (self.nodes, self.first, self.policy, self.silent) = (nodes, first, policy, silent)
     deadline = .now + policy.total
-    left = silent.order(of: nodes, startingAt: first)[...]
+    remainingNodes = silent.order(of: nodes, startingAt: first)[...]
   }
 
   /// The time until the limit for all attempts.
   package var timeLeft: Duration { max(deadline - .now, .zero) }
 
   /// Whether every node was tried in this round.
-  package var isRoundOver: Bool { left.isEmpty }
+  package var isRoundOver: Bool { remainingNodes.isEmpty }
 
   /// Returns the next attempt, after a pause if a round is over. Nil when the time is up or the
   /// task is cancelled.
@@ -107,10 +107,10 @@ package struct NodeRounds {
         policy.pause(afterRound: round, retryAfter: retryAfter) * Double.random(in: 0.5...1)
       try? await Task.sleep(for: min(pause, timeLeft))
       (round, retryAfter) = (round + 1, nil)
-      left = silent.order(of: nodes, startingAt: first)[...]
+      remainingNodes = silent.order(of: nodes, startingAt: first)[...]
     }
     let time = timeLeft
-    guard time > .zero, !Task.isCancelled, let node = left.popFirst() else { return nil }
+    guard time > .zero, !Task.isCancelled, let node = remainingNodes.popFirst() else { return nil }
     return Attempt(node: node, limit: min(time, max(policy.attempt, policy.total - time)))
   }
 
@@ -139,11 +139,13 @@ package struct NodeRounds {
   }
 
   /// Uses this attempt's node for the next attempt too.
-  package mutating func stay(at attempt: Attempt) { left = [attempt.node] + left }
+  package mutating func stay(at attempt: Attempt) {
+    remainingNodes = [attempt.node] + remainingNodes
+  }
 
   /// Begins a round with the present ``nodes``, without a pause.
-  mutating func beginRound() { left = silent.order(of: nodes, startingAt: first)[...] }
+  mutating func beginRound() { remainingNodes = silent.order(of: nodes, startingAt: first)[...] }
 
   /// Skips the other nodes of this round.
-  package mutating func endRound() { left = [] }
+  package mutating func endRound() { remainingNodes = [] }
 }
