@@ -25,7 +25,7 @@ package final class BucketClient: Sendable {
   private static let shortAttemptCount: Int = 8
 
   /// Tracks which reads have recently succeeded and failed.
-  private struct Reads {
+  private struct RecentReads {
     var lastKey: String?
     var lost: [String: (error: BucketError, until: ContinuousClock.Instant)] = [:]
   }
@@ -36,11 +36,11 @@ package final class BucketClient: Sendable {
   private let settings: BucketSettings
   private let http: NodeClient
   /// A separate client for large uploads, during which a slow link can make the store seem silent.
-  private let uploads: NodeClient
+  private let uploadClient: NodeClient
   private let patience: Duration
   private let credentials: CredentialSource
   private let hasServed: Atomic<Bool> = Atomic(false)
-  private let reads: Mutex<Reads> = Mutex(Reads())
+  private let reads: Mutex<RecentReads> = Mutex(RecentReads())
   /// The store's clock minus this host's, in seconds. S3 refuses a difference of 15 minutes.
   private let clockOffset = Atomic<Int64>(0)
   private let sentCount = Atomic(0)
@@ -66,10 +66,10 @@ package final class BucketClient: Sendable {
       guard case .unreachable = error else { throw error }
     }
     http = try settings.client(for: settings.server, silence: min(patience, .seconds(10)))
-    uploads = try settings.client(for: settings.server, silence: nil)
+    uploadClient = try settings.client(for: settings.server, silence: nil)
   }
 
-  deinit { for client in [http, uploads] { client.closeBlocking() } }
+  deinit { for client in [http, uploadClient] { client.closeBlocking() } }
 
   /// The store's time, in seconds since 1970.
   private var now: Int64 { Int64(time(nil)) + clockOffset.load(ordering: .relaxed) }
@@ -163,7 +163,7 @@ package final class BucketClient: Sendable {
     let limit: Duration = .seconds((request.method == "POST" ? 120 : 10) + seconds)
     sentCount.add(1, ordering: .relaxed)
     do throws(NoAnswer) {
-      let (status, fields, body) = try (request.isLong ? uploads : http).sendBlocking(
+      let (status, fields, body) = try (request.isLong ? uploadClient : http).sendBlocking(
         request.signed(by: signer, settings, at: now), to: settings.server, within: limit,
         byteCountMax: max(request.answerByteCountMax, 64 << 10))
       return Answer(status: status, fields: fields, body: body)

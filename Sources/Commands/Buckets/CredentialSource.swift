@@ -51,7 +51,7 @@ final class CredentialSource: Sendable {
   private let settings: BucketSettings
   /// The cached credentials, and when to renew them. If they have expired, the lock is held during
   /// the renewal, so that many threads cause only one.
-  private let last: Mutex<(credentials: Credentials, due: Int64)?> = Mutex(nil)
+  private let cachedCredentials: Mutex<(credentials: Credentials, due: Int64)?> = Mutex(nil)
 
   init(_ settings: BucketSettings) { self.settings = settings }
 
@@ -62,28 +62,34 @@ final class CredentialSource: Sendable {
   {
     var expiring: Credentials?
     defer { if let known = expiring { HostThread.detached { self.renewEarly(known, at: now) } } }
-    return try last.withLock { last throws(BucketError) in
-      if let last, now < last.due, last.credentials != refused { return last.credentials }
-      if let known = last?.credentials, known != refused, let end = known.expiry, now < end - 2 {
-        last?.due = end - 2
+    return try cachedCredentials.withLock { cachedCredentials throws(BucketError) in
+      if let cachedCredentials, now < cachedCredentials.due,
+        cachedCredentials.credentials != refused
+      {
+        return cachedCredentials.credentials
+      }
+      if let known = cachedCredentials?.credentials, known != refused, let end = known.expiry,
+        now < end - 2
+      {
+        cachedCredentials?.due = end - 2
         expiring = known
         return known
       }
       do throws(BucketError) {
         let new: (credentials: Credentials, due: Int64) = try renewed(at: now)
-        last = new
+        cachedCredentials = new
         return new.credentials
       } catch {
         // Keep the cached credentials while their file is being written or their service is
         // unreachable.
-        guard let known = last?.credentials else { throw error }
+        guard let known = cachedCredentials?.credentials else { throw error }
         guard now < known.expiry ?? .max, known != refused else {
-          last?.credentials.expiry = .min
-          last?.due = .min
+          cachedCredentials?.credentials.expiry = .min
+          cachedCredentials?.due = .min
           throw .unreachable(
             "the credentials cannot be renewed: \(error)", cause: error.outage ?? .other)
         }
-        last?.due = known.expiry.map { min($0, now + 10) } ?? .min
+        cachedCredentials?.due = known.expiry.map { min($0, now + 10) } ?? .min
         return known
       }
     }
@@ -92,9 +98,9 @@ final class CredentialSource: Sendable {
   /// Renews the credentials in the background, while requests continue with the valid ones.
   private func renewEarly(_ known: Credentials, at now: Int64) {
     let new: (credentials: Credentials, due: Int64)? = try? renewed(at: now)
-    last.withLock { last in
-      guard let old = last, old.credentials == known else { return }
-      last = new ?? (known, min(old.due, now + 10))
+    cachedCredentials.withLock { cachedCredentials in
+      guard let old = cachedCredentials, old.credentials == known else { return }
+      cachedCredentials = new ?? (known, min(old.due, now + 10))
     }
   }
 
@@ -113,7 +119,9 @@ final class CredentialSource: Sendable {
     if values[0] == nil && values[1] == nil {
       let profile: [String: String] = settings.profile
       let named: [String?] = role.map { settings.variable("AWS_" + $0.uppercased()) ?? profile[$0] }
-      if let path = named[0] { return (try assume(named[1], as: named[2], tokenPath: path), true) }
+      if let path = named[0] {
+        return (try assumeRoleWithWebIdentity(named[1], as: named[2], tokenPath: path), true)
+      }
       values = keys.map { profile[$0] }
       if values[0] == nil, let command = profile["credential_process"] {
         return (try Self.run(command), true)
@@ -149,7 +157,8 @@ final class CredentialSource: Sendable {
 
   /// `AssumeRoleWithWebIdentity` of the Security Token Service. The token is read each time,
   /// because Kubernetes replaces it.
-  private func assume(_ role: String?, as session: String?, tokenPath: String) throws(BucketError)
+  private func assumeRoleWithWebIdentity(_ role: String?, as session: String?, tokenPath: String)
+    throws(BucketError)
     -> Credentials
   {
     guard let role else { throw .settings("a web identity token needs AWS_ROLE_ARN.") }

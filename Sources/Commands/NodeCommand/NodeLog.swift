@@ -11,12 +11,12 @@ struct NodeLog: LogHandler {
 
   private let label: String
   /// The handler for text lines, or nil if the log is in JSON.
-  private let text: StreamLogHandler?
+  private let textHandler: StreamLogHandler?
   var metadata: Logger.Metadata = [:]
 
   init(label: String, isJSON: Bool) {
     self.label = label
-    text = isJSON ? nil : StreamLogHandler(label: label, stream: LogStream())
+    textHandler = isJSON ? nil : StreamLogHandler(label: label, stream: LogStream())
   }
 
   var logLevel: Logger.Level {
@@ -33,7 +33,7 @@ struct NodeLog: LogHandler {
     var event = event
     let all = metadata.merging(event.metadata ?? [:]) { $1 }
     event.metadata = all
-    if let text { return text.log(event: event) }
+    if let textHandler { return textHandler.log(event: event) }
     let fields = all.sorted { $0.key < $1.key }.map {
       ($0.key.replacing(" ", with: "_"), "\($0.value)")
     }

@@ -18,7 +18,7 @@ package final class AttachedBackups: Sendable {
   }
 
   private let backups = Mutex<[String: Backup]>([:])
-  private let room = FetchedFiles(in: PosixFileSystem()) { end("\($0).") }
+  private let room = FetchedFiles(in: PosixFileSystem()) { exitProcess("\($0).") }
 
   /// The objects of the log that were found to be corrupted.
   private let damaged: Mutex<[StoredObject: BucketError]> = Mutex([:])
@@ -213,7 +213,7 @@ package final class AttachedBackups: Sendable {
 }
 
 private func fileError(_ error: BucketError, in segment: SegmentID) -> FileError {
-  guard case .damaged(let url, let reason) = error else { end(error.failure.message) }
+  guard case .damaged(let url, let reason) = error else { exitProcess(error.failure.message) }
   return FileError(
     operation: .read, path: url, errno: EBADMSG, damage: ObjectDamage(reason, in: segment))
 }
@@ -221,7 +221,7 @@ private func fileError(_ error: BucketError, in segment: SegmentID) -> FileError
 private let isEnding = Atomic(false)
 
 /// Ends the process from any thread, with one message.
-private func end(_ sentence: String) -> Never {
+private func exitProcess(_ sentence: String) -> Never {
   while isEnding.exchange(true, ordering: .relaxed) { pause() }
   Terminal.complain(sentence)
   Terminal.cleanUp.withLock { $0 }?()

@@ -195,7 +195,8 @@ package final class BucketBackup {
       let pieces: [LogPiece] = increment.history.pieces.filter(Set(history.pieces).contains)
       let (missing, cold) = try history.folder.survey(checksAll ? [] : pieces.map(\.object))
       try await increment.repair(
-        checksAll ? damaged(pieces, of: history) : pieces.filter { missing.contains($0.object) })
+        checksAll
+          ? corruptedPieces(pieces, of: history) : pieces.filter { missing.contains($0.object) })
       // The credentials, or their KMS key, may allow writing and not reading.
       let old: Set<LogPiece> = Set(history.pieces)
       if let new = increment.history.pieces.first(where: { !old.contains($0) }) {
@@ -212,7 +213,8 @@ package final class BucketBackup {
   }
 
   /// Reads pieces of a history, and returns those that are missing, changed or unreadable.
-  private func damaged(_ pieces: [LogPiece], of history: BucketHistory) throws -> [LogPiece] {
+  private func corruptedPieces(_ pieces: [LogPiece], of history: BucketHistory) throws -> [LogPiece]
+  {
     let meter = Terminal.meter("checked")
     meter.begin(total: pieces.reduce(0) { $0 + UInt64($1.range.count) })
     return try pieces.filter { piece in

@@ -32,7 +32,7 @@ package struct BucketHistory: Sendable {
   /// Whether the manifests name an object that ``pieces`` no longer has.
   package private(set) var isRepaired = false
   /// The newest manifest and its bases, the oldest first.
-  private var chain: [Link] = []
+  private var manifestChain: [Link] = []
 
   /// Creates a history without a manifest, which begins with these sealed segments.
   package init(_ number: Int, in folder: ClusterFolder, sharing pieces: [LogPiece] = []) {
@@ -40,13 +40,15 @@ package struct BucketHistory: Sendable {
   }
 
   /// The newest manifest.
-  package var newest: BucketManifest? { chain.last?.manifest }
+  package var newest: BucketManifest? { manifestChain.last?.manifest }
 
   /// The name by which commands read the history.
   package var url: BucketURL { folder.url.appending(ClusterFolder.name(ofHistory: number)) }
 
   /// The name by which commands read the history as it is now.
-  package var fixedURL: BucketURL { chain.last.map { folder.url.appending($0.object.key) } ?? url }
+  package var fixedURL: BucketURL {
+    manifestChain.last.map { folder.url.appending($0.object.key) } ?? url
+  }
 
   // MARK: Reading
 
@@ -78,7 +80,7 @@ package struct BucketHistory: Sendable {
   /// Reads a manifest and its bases. `reached` is set to the last one that was requested.
   mutating func read(_ reached: inout StoredObject, salvages: Bool = false) throws(BucketError) {
     let (object, newest) = (reached, try folder.manifest(reached))
-    chain = [(object, newest)]
+    manifestChain = [(object, newest)]
     func text(_ object: StoredObject?) throws(BucketError) -> String? {
       do { return try object.map(folder.content).map { String(decoding: $0, as: UTF8.self) } } catch
       {
@@ -88,11 +90,13 @@ package struct BucketHistory: Sendable {
       }
     }
     (policy, succession) = (try text(newest.policy) ?? "", try text(newest.succession))
-    while let base = chain[0].manifest.base, chain.count < Self.chainCountMax, pieces.isEmpty {
+    while let base = manifestChain[0].manifest.base, manifestChain.count < Self.chainCountMax,
+      pieces.isEmpty
+    {
       reached = base
-      do { chain.insert((base, try folder.manifest(base)), at: 0) } catch {
+      do { manifestChain.insert((base, try folder.manifest(base)), at: 0) } catch {
         var later: [LogPiece] = []
-        later.add(chain.flatMap(\.manifest.pieces))
+        later.add(manifestChain.flatMap(\.manifest.pieces))
         guard salvages, case .damaged = error, let first = later.first,
           let found = try folder.pieces(
             before: (first.segment, first.range.lowerBound), hash: try folder.hash(before: first))
@@ -102,8 +106,8 @@ package struct BucketHistory: Sendable {
       }
     }
     reached = object
-    let hasBeginning: Bool = !pieces.isEmpty || chain[0].manifest.base == nil
-    if pieces.isEmpty { pieces.add(chain.flatMap(\.manifest.pieces)) }
+    let hasBeginning: Bool = !pieces.isEmpty || manifestChain[0].manifest.base == nil
+    if pieces.isEmpty { pieces.add(manifestChain.flatMap(\.manifest.pieces)) }
     let isWhole = zip(pieces, pieces.dropFirst()).allSatisfy { one, next in
       one.segment == next.segment
         ? one.range.upperBound == next.range.lowerBound
@@ -166,7 +170,7 @@ package struct BucketHistory: Sendable {
   /// Returns the checkpoint that a reader finds now. Another writer may have added it.
   package func storedCheckpoint() throws(BucketError) -> LogCheckpoint? {
     guard let object = try folder.firstManifest(of: number) else { return nil }
-    if object == chain.last?.object { return newest?.checkpoint }
+    if object == manifestChain.last?.object { return newest?.checkpoint }
     return try unlessDamaged { () throws(BucketError) in try folder.manifest(object).checkpoint }
   }
 
@@ -184,11 +188,11 @@ package struct BucketHistory: Sendable {
   /// Returns the objects that a reader needs, except for the pieces that an earlier state of the
   /// history already has.
   package func objects(since earlier: BucketHistory? = nil) -> [StoredObject] {
-    let known = Set((earlier?.chain ?? []).map(\.object))
-    let new = chain.filter { !known.contains($0.object) }
+    let known = Set((earlier?.manifestChain ?? []).map(\.object))
+    let new = manifestChain.filter { !known.contains($0.object) }
     let listed = Set(new.flatMap(\.manifest.pieces))
     let trust = new.isEmpty ? [] : [newest?.policy, newest?.succession].compactMap(\.self)
-    return new.map(\.object) + chain.suffix(1).map(\.object) + trust
+    return new.map(\.object) + manifestChain.suffix(1).map(\.object) + trust
       + pieces.filter(listed.contains).map(\.object)
   }
 
@@ -199,7 +203,7 @@ package struct BucketHistory: Sendable {
   package func pieces(ofLast count: Int) -> [LogPiece] {
     var recent: [LogPiece] = []
     let first = (newest?.number ?? 0) + 1 - count
-    recent.add(chain.filter { $0.manifest.number > first }.flatMap(\.manifest.pieces))
+    recent.add(manifestChain.filter { $0.manifest.number > first }.flatMap(\.manifest.pieces))
     return recent
   }
 
@@ -216,9 +220,10 @@ package struct BucketHistory: Sendable {
     timeNanoseconds: Int64, policy: String, succession: String?
   ) throws(BucketError) {
     let next = (newest?.number ?? 0) + 1
-    let kept = isRepaired ? [] : chain.prefix { $0.manifest.number <= next & (next - 1) }
+    let kept = isRepaired ? [] : manifestChain.prefix { $0.manifest.number <= next & (next - 1) }
     var listed: [LogPiece] = []
-    listed.add(kept.isEmpty ? pieces : chain.dropFirst(kept.count).flatMap(\.manifest.pieces))
+    listed.add(
+      kept.isEmpty ? pieces : manifestChain.dropFirst(kept.count).flatMap(\.manifest.pieces))
     listed.add(new)
     func stored(_ text: String, _ stem: String, _ known: StoredObject?) throws(BucketError)
       -> StoredObject
@@ -232,10 +237,10 @@ package struct BucketHistory: Sendable {
       policy: try stored(policy, "trust/policy", newest?.policy),
       succession: try succession.map { text throws(BucketError) in
         try stored(text, "trust/succession", newest?.succession)
-      }, previous: chain.last?.object, base: kept.last?.object, pieces: listed,
+      }, previous: manifestChain.last?.object, base: kept.last?.object, pieces: listed,
       newCount: min(new.count, listed.count))
     let stem = "\(ClusterFolder.name(ofHistory: number))/\(manifest.stem)"
-    chain = kept + [(try folder.store(manifest.bytes, stem: stem), manifest)]
+    manifestChain = kept + [(try folder.store(manifest.bytes, stem: stem), manifest)]
     pieces.add(new)
     (self.policy, self.succession, isRepaired) = (policy, succession, false)
     // Only manifests have signatures, so a history must never depend on a single one.

@@ -12,7 +12,7 @@ struct BackupCopy<Files: LogFileSystem> {
   private let files: Files
   private let meter: ProgressMeter
   /// The backup's files, relative to it.
-  private let names: [String]
+  private let relativePaths: [String]
   /// The trust policy whose signatures count.
   let policyPath: String
   /// Whether a file of an interrupted restore has all bytes of the backup's file.
@@ -31,7 +31,8 @@ struct BackupCopy<Files: LogFileSystem> {
   private var log: String { "\(partial)/\(BackupLayout.logName)" }
   private var checkpointPath: String { "\(backup)/\(BackupLayout.checkpointName)" }
   private var successionPath: String? {
-    names.contains(BackupLayout.successionName) ? "\(backup)/\(BackupLayout.successionName)" : nil
+    relativePaths.contains(BackupLayout.successionName)
+      ? "\(backup)/\(BackupLayout.successionName)" : nil
   }
 
   /// Opens a backup. With `isWhole`, all files of a directory must match its list. A bucket has no
@@ -43,16 +44,16 @@ struct BackupCopy<Files: LogFileSystem> {
     (self.backup, self.partial, self.files, self.meter) = (backup, partial, files, meter)
     self.policyPath = policyPath ?? "\(backup)/\(BackupLayout.policyName)"
     if isBucket {
-      names = try backing { () throws(FileError) in
+      relativePaths = try backing { () throws(FileError) in
         try files.list(backup)
           + files.list("\(backup)/\(BackupLayout.logName)").map { "\(BackupLayout.logName)/\($0)" }
       }
     } else if isWhole {
-      names = try BackupManifest(backup, in: files).names
+      relativePaths = try BackupManifest(backup, in: files).names
     } else {
-      names = try BackupManifest.entries(of: backup, in: files).map(\.name)
+      relativePaths = try BackupManifest.entries(of: backup, in: files).map(\.name)
     }
-    let hasSteps: Bool = names.contains(BackupLayout.successionName)
+    let hasSteps: Bool = relativePaths.contains(BackupLayout.successionName)
     evidence = try BackupEvidence(
       checkpoint: "\(backup)/\(BackupLayout.checkpointName)",
       succession: hasSteps ? "\(backup)/\(BackupLayout.successionName)" : nil,
@@ -63,7 +64,7 @@ struct BackupCopy<Files: LogFileSystem> {
   /// be read, and returns the first damage.
   private func copy(allowsDamage: Bool) throws(FileError) -> FileError? {
     let folders = [BackupLayout.logName, OtherVersion.originalsName]
-    let copied = names.filter { name in folders.contains { name.hasPrefix($0 + "/") } }
+    let copied = relativePaths.filter { name in folders.contains { name.hasPrefix($0 + "/") } }
     let isLink: Bool = (try? files.linkTarget(log)) != nil
     let kept: Set<String> = Set(
       copied.filter { !isLink && isCopy("\(partial)/\($0)", "\(backup)/\($0)") })

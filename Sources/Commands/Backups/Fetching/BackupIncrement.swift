@@ -15,7 +15,7 @@ package struct BackupIncrement {
   /// Where the new backup is made.
   let staging: String
   /// The open lock file. It has the name of the segment that was hashed last.
-  private let lock: Int32
+  private let lockFile: Int32
   let checksAll: Bool
 
   /// Returns how many bytes of the earlier segments a run rehashes, so that hourly runs cover all
@@ -40,9 +40,9 @@ package struct BackupIncrement {
     let (path, parent) = (url.path(percentEncoded: false), url.deletingLastPathComponent())
     staging = parent.appending(path: ".\(url.lastPathComponent).increment").path(
       percentEncoded: false)
-    lock = open(staging + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard lock >= 0 else { throw Self.failure("\(staging).lock cannot be written") }
-    guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+    lockFile = open(staging + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+    guard lockFile >= 0 else { throw Self.failure("\(staging).lock cannot be written") }
+    guard flock(lockFile, LOCK_EX | LOCK_NB) == 0 else {
       throw CommandFailure(.refused, "another backup run is writing to \(given).")
     }
     do { earlier = try EarlierBackup(path, in: PosixFileSystem()) } catch {
@@ -76,7 +76,7 @@ package struct BackupIncrement {
   /// were written after the backup, and the next share of the others.
   func check(_ listed: [BackupSource.Listed]) -> Check {
     var name = [UInt8](repeating: 0, count: 64)
-    let count = max(0, pread(lock, &name, name.count, 0))
+    let count = max(0, pread(lockFile, &name, name.count, 0))
     let hashedLast = SegmentID(fileName: String(decoding: name[..<count], as: UTF8.self))
     let old = listed.filter { $0.id < earlier.last }
     let split = old.count { $0.id <= hashedLast ?? earlier.last }
@@ -126,7 +126,7 @@ package struct BackupIncrement {
     guard chost_exchange_paths(staging, earlier.path) == 0,
       (try? files.syncDirectory(staging + "/..")) != nil
     else { throw Self.failure("cannot atomically exchange \(earlier.path) with \(staging)") }
-    if let name = check.last?.fileName { _ = pwrite(lock, name, name.utf8.count, 0) }
+    if let name = check.last?.fileName { _ = pwrite(lockFile, name, name.utf8.count, 0) }
     clear()
   }
 }

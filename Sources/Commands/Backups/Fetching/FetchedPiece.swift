@@ -82,7 +82,9 @@ struct FetchedPiece {
     last = before
     let file = try PosixFileSystem().scratchFile(byteCount: 16 << 20)
     while true {
-      guard try walk(waiting, &place, through: end.index, mark, source.name) else { return nil }
+      guard try verifyBatches(waiting, &place, through: end.index, mark, source.name) else {
+        return nil
+      }
       try file.write(waiting.span.bytes.extracting(0..<place), at: UInt64(writtenCount))
       writtenCount += place
       if last.index >= end.index { break }
@@ -99,7 +101,7 @@ struct FetchedPiece {
   private static let byteCountMax = 3 << 29
 
   /// Verifies the whole batches from `place` on. False if there is something else.
-  private mutating func walk(
+  private mutating func verifyBatches(
     _ bytes: [UInt8], _ place: inout Int, through end: LogIndex, _ mark: LogIndex?, _ name: String
   ) throws(CommandFailure) -> Bool {
     var opener = BatchOpener()

@@ -27,7 +27,7 @@ package struct LogCopy {
   private let segments: [BackupSource.Listed]
   private var earlier: EarlierBackup?
   /// The node that has sent each new segment.
-  private var origins: [SegmentID: BackupSource] = [:]
+  private var sourceNodes: [SegmentID: BackupSource] = [:]
   /// Whether the list of the earlier backup does not prove all its segments.
   private var needsReplay = false
 
@@ -65,7 +65,7 @@ package struct LogCopy {
         checksAll: increment?.checksAll ?? true)
       let check = increment?.check(segments)
       for id in check?.doubtful ?? [] { try await copy.replaceEarlier(id) }
-      try await copy.fill { backup, earlier, replays in
+      try await copy.copySegments { backup, earlier, replays in
         try backup.finish(
           note, policy: policy, succession: succession, after: earlier, replays: replays,
           meter: Terminal.meter("verified"))
@@ -113,7 +113,7 @@ package struct LogCopy {
 
   /// Copies the new segments, and calls `finish` until it accepts them or nothing else can be
   /// tried.
-  private mutating func fill(
+  private mutating func copySegments(
     _ finish: (BackupDirectory<PosixFileSystem>, EarlierBackup?, _ replays: Bool) throws -> Void
   ) async throws {
     func fails(_ copy: LogCopy) throws -> BackupProblem? {
@@ -153,7 +153,7 @@ package struct LogCopy {
           try await source.copy(segment.id, to: backup, resumes: true) {
             Terminal.progress("copied \(done + $0) of \(total) bytes from \(source.name)")
           }
-          origins[segment.id] = source
+          sourceNodes[segment.id] = source
           break
         } catch SourceLost.unreachable where left > 0 {
           sources.append(sources.removeFirst())
@@ -171,7 +171,7 @@ package struct LogCopy {
   /// Copies a segment from the first node that has it intact.
   private func fetchSound(_ id: SegmentID) async throws {
     // An interrupted run may have left the damage.
-    let suspect = backup.isResumed ? nil : origins[id]
+    let suspect = backup.isResumed ? nil : sourceNodes[id]
     await suspect?.reportDamage(of: id)
     for source in sources where source !== suspect {
       do {

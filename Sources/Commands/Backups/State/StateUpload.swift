@@ -37,7 +37,7 @@ package struct StateUpload: Sendable {
         else { continue }
         let parts: [StoredObject] = list.files.flatMap(\.objects)
         let doubtful: Set<StoredObject> = try folder.survey(parts).missing
-          .union(readsParts ? Self.share(of: parts) : [])
+          .union(readsParts ? Self.randomSample(of: parts) : [])
         let lost: Set<StoredObject> = try doubtful.filter { try !folder.hasStateContent(of: $0) }
         return lost.isEmpty ? nil : lost
       }
@@ -49,7 +49,7 @@ package struct StateUpload: Sendable {
 
   /// Returns a random sample of parts, large enough that hourly checks read nearly all of them in a
   /// week.
-  private static func share(of parts: [StoredObject]) -> Set<StoredObject> {
+  private static func randomSample(of parts: [StoredObject]) -> Set<StoredObject> {
     var left: Int = max(parts.reduce(0) { $0 + $1.byteCount } / 168, StateList.partByteCount)
     return Set(
       parts.shuffled().prefix { part in
@@ -78,7 +78,7 @@ package struct StateUpload: Sendable {
       let (missing, cold) = try await onThread { try folder.survey(parts) }
       let doubtful: Set<StoredObject> =
         checksAll || cold != nil
-        ? Set(parts) : Self.share(of: parts.filter { !missing.contains($0) }).union(damaged)
+        ? Set(parts) : Self.randomSample(of: parts.filter { !missing.contains($0) }).union(damaged)
       for file in list.files {
         for (part, object) in file.objects.enumerated() {
           if !missing.contains(object) {

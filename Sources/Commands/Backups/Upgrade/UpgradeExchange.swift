@@ -56,14 +56,14 @@ struct UpgradeExchange<Files: LogFileSystem> {
   func abandon() throws(FileError) {
     let partial = "\(directory)/\(UpgradeLayout.partial)"
     files.removeTree(partial)
-    try move(ready, to: partial)
+    try renameDurably(ready, to: partial)
   }
 
   /// Runs the steps that are left.
   func run() throws(FileError) {
     if try files.list(ready).contains(UpgradeLayout.originals) {
       try keepOriginals()
-      try move(kept, to: "\(directory)/\(UpgradeLayout.originals)")
+      try renameDurably(kept, to: "\(directory)/\(UpgradeLayout.originals)")
     }
     if try files.list(ready).contains(UpgradeLayout.converted) {
       try install()
@@ -77,7 +77,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
     // Without these two, older versions use neither a data directory nor a backup.
     let marks = [BackupLayout.listName] + (try isBlocked() ? [] : [UpgradeLayout.hardState])
     for name in try files.list(directory) where marks.contains(name) {
-      try move("\(directory)/\(name)", to: "\(kept)/\(name)")
+      try renameDurably("\(directory)/\(name)", to: "\(kept)/\(name)")
     }
     if try files.list(kept).contains(UpgradeLayout.hardState) {
       try files.createDirectory(hardState)
@@ -103,7 +103,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
       if try link.holdsOriginal(files) {
         try files.createDirectory(LogSource.parent(of: link.keptPath))
         try files.copyPermissions(of: link.directory, to: LogSource.parent(of: link.keptPath))
-        try move(link.path, to: link.keptPath)
+        try renameDurably(link.path, to: link.keptPath)
       }
       try replaceLink(target, to: link.keptTarget)
       return try files.remove(path)
@@ -126,7 +126,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
           continue
         }
         let (link, staged) = ArchiveLink.staged(target, log: log)
-        do throws(FileError) { try move(staged, to: link.path) } catch {
+        do throws(FileError) { try renameDurably(staged, to: link.path) } catch {
           // ENOENT: an interrupted run has moved it, unless the archive is not mounted.
           guard error.errno == 2 else { throw error }
           _ = try files.open(link.path, .read)
@@ -140,7 +140,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
     // Sorted by name, the segments of an archive come first, and the two marks last.
     for name in names where !UpgradeLayout.folders.contains(name) {
       if name == UpgradeLayout.hardState, try isBlocked() { try files.remove(hardState) }
-      try move("\(converted)/\(name)", to: "\(directory)/\(name)")
+      try renameDurably("\(converted)/\(name)", to: "\(directory)/\(name)")
     }
   }
 
@@ -148,7 +148,7 @@ struct UpgradeExchange<Files: LogFileSystem> {
   private func isBlocked() throws(FileError) -> Bool { try files.listIfPresent(hardState) != nil }
 
   /// Renames a file durably.
-  private func move(_ path: String, to target: String) throws(FileError) {
+  private func renameDurably(_ path: String, to target: String) throws(FileError) {
     try files.rename(path, to: target)
     try files.syncDirectory(LogSource.parent(of: target))
     try files.syncDirectory(LogSource.parent(of: path))

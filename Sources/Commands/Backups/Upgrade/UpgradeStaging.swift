@@ -191,7 +191,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
       do throws(LogError) {
         if batch.index == segment.id.firstIndex {
           try writer?.finish()
-          let path = try place(segment.id, in: target, links[segment.id])
+          let path = try convertedPath(segment.id, in: target, links[segment.id])
           writer = try SegmentWriter(
             files, path: path, clusterID: cluster, startingWith: batch.header)
         }
@@ -208,7 +208,7 @@ struct UpgradeStaging<Files: LogFileSystem> {
 
   /// Returns the path for a converted segment. That of an archived one is in its archive, and gets
   /// a link.
-  private func place(
+  private func convertedPath(
     _ id: SegmentID, in target: String, _ link: ArchiveLink?
   ) throws(LogError) -> String {
     let path = "\(target)/\(id.fileName)"

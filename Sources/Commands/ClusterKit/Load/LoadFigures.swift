@@ -37,10 +37,10 @@ struct LoadTally {
   private var figures = LoadFigures()
   private var start: ContinuousClock.Instant
   /// For each client, the time of its last success.
-  private var last: [ContinuousClock.Instant?]
+  private var lastSuccesses: [ContinuousClock.Instant?]
 
   init(clientCount: Int, from start: ContinuousClock.Instant) {
-    (self.start, last) = (start, Array(repeating: nil, count: clientCount))
+    (self.start, lastSuccesses) = (start, Array(repeating: nil, count: clientCount))
   }
 
   /// Adds a request that has gained `count` payments or answers.
@@ -51,15 +51,15 @@ struct LoadTally {
     guard count > 0 else { return }
     figures.count += count
     figures.record(answered - sent)
-    figures.pauseMax = max(figures.pauseMax, answered - (last[client] ?? answered))
-    last[client] = answered
+    figures.pauseMax = max(figures.pauseMax, answered - (lastSuccesses[client] ?? answered))
+    lastSuccesses[client] = answered
   }
 
   /// Returns the figures so far, and begins new ones.
   mutating func take(at now: ContinuousClock.Instant) -> LoadFigures {
     var taken = figures
     taken.elapsed = now - start
-    taken.pauseMax = last.reduce(taken.pauseMax) { max($0, now - ($1 ?? now)) }
+    taken.pauseMax = lastSuccesses.reduce(taken.pauseMax) { max($0, now - ($1 ?? now)) }
     (figures, start) = (LoadFigures(), now)
     return taken
   }

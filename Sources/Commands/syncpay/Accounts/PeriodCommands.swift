@@ -148,7 +148,7 @@ struct PeriodClose: OperatorCommand {
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
-    guard !yes, !operation.dryRun, let shown = try await ask() else {
+    guard !yes, !operation.dryRun, let shown = try await askForConfirmation() else {
       return try await close(unchangedSince: unchangedSince)
     }
     // Read the feature level first, because the ledger can only check figures from after it was
@@ -204,7 +204,7 @@ struct PeriodClose: OperatorCommand {
   }
 
   /// Returns the figures that the user has confirmed, or nil if the days are closed already.
-  private func ask() async throws -> TrialBalance? {
+  private func askForConfirmation() async throws -> TrialBalance? {
     let balance = try await operation.nodes.read { reader -> TrialBalance? in
       let periods = try await reader.get("/v1/periods")
       let first =

@@ -71,7 +71,7 @@ private struct DemoShop {
   private let nodeCount: Int
   private var count = 0
   /// Orders whose money is held, the oldest first.
-  private var orders: [String] = []
+  private var heldOrders: [String] = []
 
   init(_ client: NodeClient, _ nodes: [NodeAddress]) {
     payer = Payer(client: client, nodes: nodes, policy: RetryPolicy())
@@ -110,12 +110,12 @@ private struct DemoShop {
     let (customer, good) = (Self.customers.randomElement() ?? "", Self.goods.randomElement() ?? "")
     let order = payment(customer, "shop/sales", cents: .random(in: 250...4500), good)
     if await send("order-\(count)", "/v1/holds", order.setting(["timeout_seconds"], to: "600")) {
-      orders.append("order-\(count)")
+      heldOrders.append("order-\(count)")
     } else {
       let money = payment("bank", customer, cents: 5000 * .random(in: 2...6), "Top-up")
       _ = await send("top-up-\(count)", "/v1/payments", money)
     }
-    if orders.count > 40 { await finish(orders.removeFirst()) }
+    if heldOrders.count > 40 { await finish(heldOrders.removeFirst()) }
     try await Task.sleep(for: .milliseconds(Int.random(in: 10...150)))
   }
 

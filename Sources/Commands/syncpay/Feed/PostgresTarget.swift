@@ -11,7 +11,7 @@ final class PostgresTarget: RelayTarget {
   private let skipped: [EventPosition]
   private let monitor: RelayMonitor
   /// The columns that the tables lack, and that the relay could not add.
-  private var missing: Set<PostgresColumn> = []
+  private var missingColumns: Set<PostgresColumn> = []
   /// Whether this process has filled the columns that an earlier release has left empty.
   private var hasFilled: Bool = false
 
@@ -98,7 +98,7 @@ final class PostgresTarget: RelayTarget {
       let types: [(Substring, Substring)] = output.split(separator: "\n").map { line in
         (line.prefix { $0 != " " }, line.drop { $0 != " " }.dropFirst())
       }
-      try await complete(
+      try await addMissingColumns(
         Dictionary(types) { $1 }, filled: row["details"]?["columns"]?.elements ?? [])
       return position
     } catch let refusal as Psql.Refusal { throw failure(refusal) }
@@ -108,18 +108,20 @@ final class PostgresTarget: RelayTarget {
   /// tables' columns. `filled` is the columns of entries that the last writer has filled.
   ///
   /// If its role may not do that, or if it takes too long, the relay says so once and continues.
-  private func complete(_ present: [Substring: Substring], filled: [JSONDocument]) async throws {
+  private func addMissingColumns(_ present: [Substring: Substring], filled: [JSONDocument])
+    async throws
+  {
     for column in PostgresColumn.all {
       let type: Substring? = present["\(column.table).\(column.name)"]
       if let type, !column.fits(type) {
-        guard missing.insert(column).inserted else { continue }
+        guard missingColumns.insert(column).inserted else { continue }
         Terminal.complain(
           "\(column.table).\(column.name) was not created by the relay, so the relay does "
             + "not fill it. Rename the column, and the relay adds its own.")
         continue
       }
-      if type != nil { missing.remove(column) }
-      guard !missing.contains(column) else { continue }
+      if type != nil { missingColumns.remove(column) }
+      guard !missingColumns.contains(column) else { continue }
       let isStale: Bool = type == nil || !hasFilled && !filled.contains(.string(column.name))
       let statements: [String] = [
         type == nil ? column.addition(in: schema) : nil, isStale ? column.filling(in: schema) : nil,
@@ -128,7 +130,7 @@ final class PostgresTarget: RelayTarget {
       let loss: String = type == nil ? column.loss : "earlier entries may lack \(column.name)"
       Terminal.complain(
         "\(loss) until the table's owner runs: \(statements.joined(separator: " "))")
-      if type == nil { missing.insert(column) }
+      if type == nil { missingColumns.insert(column) }
     }
     hasFilled = true
   }
@@ -194,7 +196,8 @@ final class PostgresTarget: RelayTarget {
   ) async throws {
     let events = Self.literal(page.events[places])
     do {
-      try await psql.run(move(from: start, to: end) + (places.isEmpty ? "" : insert(events)))
+      try await psql.run(
+        move(from: start, to: end) + (places.isEmpty ? "" : insertStatements(events)))
       monitor.note(end.after, deliveredCount: places.count)
     } catch let refusal as Psql.Refusal where refusal.isAboutRows && !places.isEmpty {
       let half = places.lowerBound + places.count / 2
@@ -226,9 +229,9 @@ final class PostgresTarget: RelayTarget {
   }
 
   private func move(from start: RelayPosition, to end: RelayPosition) -> String {
-    let hasDetails: Bool = !missing.contains(.details)
+    let hasDetails: Bool = !missingColumns.contains(.details)
     // A relay of an earlier release drops this list, which shows that it has written rows.
-    let columns: [JSONDocument] = PostgresColumn.ofEntries.filter { !missing.contains($0) }
+    let columns: [JSONDocument] = PostgresColumn.ofEntries.filter { !missingColumns.contains($0) }
       .map { .string($0.name) }
     let text: String = end.details.setting(["columns"], to: .array(columns)).description
     let details = hasDetails ? ", details = \(Psql.literal(text.utf8))::jsonb" : ""
@@ -246,11 +249,12 @@ final class PostgresTarget: RelayTarget {
 
   /// Returns the statements that insert events. Before PostgreSQL 15, a number in an interval
   /// literal is limited to 32 bits.
-  private func insert(_ events: String) -> String {
+  private func insertStatements(_ events: String) -> String {
     let (column, date) =
-      missing.contains(.valueDate) ? ("", "") : (", value_date", ", (d->>'value_date')::date")
+      missingColumns.contains(.valueDate)
+      ? ("", "") : (", value_date", ", (d->>'value_date')::date")
     // Users may add further columns.
-    let columns: [PostgresColumn] = PostgresColumn.ofEntries.filter { !missing.contains($0) }
+    let columns: [PostgresColumn] = PostgresColumn.ofEntries.filter { !missingColumns.contains($0) }
     return """
       WITH page AS (
         SELECT d, (d#>>'{event,stamp,corrected}')::bigint / 1000 AS microseconds

@@ -17,7 +17,7 @@ struct Relay<Target: RelayTarget> {
   /// The cluster and the filters, or nil until a node has responded.
   private var name: String?
   /// The end of the log at the start.
-  private var end = EventSequence.zero
+  private var logEndAtStart = EventSequence.zero
   /// The target's stored position, or nil until it has been read and after a failure.
   private var position: RelayPosition?
   /// When the position was last read from the target.
@@ -39,7 +39,7 @@ struct Relay<Target: RelayTarget> {
       if ReloadSignal.take() { await reload() }
       let delay: RelayDelay
       do {
-        try await step()
+        try await deliverPage()
         continue
       } catch let error as RelayDelay {
         delay = error
@@ -86,9 +86,9 @@ struct Relay<Target: RelayTarget> {
   }
 
   /// Delivers one page.
-  private mutating func step() async throws {
+  private mutating func deliverPage() async throws {
     if name == nil {
-      end = try await feed.end().sequence
+      logEndAtStart = try await feed.end().sequence
       let options = command.options
       let types = options.types.flatMap { $0.split(separator: ",") }.sorted().joined(separator: ",")
       let fields: JSONDocument = [
@@ -114,7 +114,7 @@ struct Relay<Target: RelayTarget> {
       ? stored : try await target.deliver(page, after: start)
     position = reached
     monitor.note(reached.after)
-    isDone = command.once && reached.after.sequence >= end
+    isDone = command.once && reached.after.sequence >= logEndAtStart
     if isDone { Terminal.note("position \(reached.next), done") }
   }
 

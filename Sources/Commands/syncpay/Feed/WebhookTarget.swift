@@ -20,14 +20,14 @@ final class WebhookTarget: RelayTarget {
   private let urlDigest: String
   private let skipped: [EventPosition]
   private let monitor: RelayMonitor
-  private var link: Link
+  private var link: ConnectionSettings
   /// The cluster and the filters.
   private var feed = ""
   private var cluster = ""
   private var hasWarnedOfLevel = false
 
   /// The connection settings and secrets that are loaded from files.
-  private struct Link {
+  private struct ConnectionSettings {
     let secrets: [SymmetricKey]
     let fields: [(name: String, value: String)]
     let http: NodeClient
@@ -59,7 +59,7 @@ final class WebhookTarget: RelayTarget {
       throw CommandFailure(
         .refused, "another relay uses \(options.state); name another file with --state.")
     }
-    link = try Link(options, to: receiver.server)
+    link = try ConnectionSettings(options, to: receiver.server)
   }
 
   var needsEntries: Bool { false }
@@ -70,7 +70,7 @@ final class WebhookTarget: RelayTarget {
   }
 
   func reload() async throws {
-    await exchange(&link, with: try Link(options, to: receiver.server)).http.close()
+    await exchange(&link, with: try ConnectionSettings(options, to: receiver.server)).http.close()
   }
 
   func close() async { await link.http.close() }

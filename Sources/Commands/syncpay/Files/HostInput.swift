@@ -12,9 +12,9 @@ final class HostInput {
   private let name: String
   private let opened: FileVersion
   /// The offset at which a file begins, or nil for a pipe or a terminal.
-  private let start: Int?
+  private let startOffset: Int?
   /// What was read of a pipe to see its kind.
-  private var first: [UInt8]?
+  private var peekedBytes: [UInt8]?
 
   /// Opens a file; `-` is standard input.
   init(_ path: String) throws(FileFault) {
@@ -24,7 +24,7 @@ final class HostInput {
       throw Self.unreadable(name)
     }
     (self.name, self.descriptor, opened) = (name, descriptor, version)
-    start = version.isRegular ? lseek(descriptor, 0, SEEK_CUR) : nil
+    startOffset = version.isRegular ? lseek(descriptor, 0, SEEK_CUR) : nil
   }
 
   deinit { close(descriptor) }
@@ -35,24 +35,24 @@ final class HostInput {
   }
 
   /// The length of a file, or nil for a pipe.
-  var byteCount: Int? { start.map { opened.byteCount - $0 } }
+  var byteCount: Int? { startOffset.map { opened.byteCount - $0 } }
 
-  var input: FileInput { FileInput(isPipe: start == nil, read: piece) }
+  var input: FileInput { FileInput(isPipe: startOffset == nil, read: piece) }
 
   private func piece(at offset: Int) throws(FileFault) -> [UInt8] {
-    if offset == 0, let first { return first }
+    if offset == 0, let peekedBytes { return peekedBytes }
     var count = -1
     let piece = [UInt8](unsafeUninitializedCapacity: Self.pieceByteCount) { buffer, filled in
       repeat {
         count =
-          start.map { pread(descriptor, buffer.baseAddress, buffer.count, $0 + offset) }
+          startOffset.map { pread(descriptor, buffer.baseAddress, buffer.count, $0 + offset) }
           ?? read(descriptor, buffer.baseAddress, buffer.count)
       } while count < 0 && errno == EINTR
       filled = max(count, 0)
     }
     guard count >= 0, let now = FileVersion(of: descriptor) else { throw Self.unreadable(name) }
     // What is paid must be what was checked.
-    guard start == nil || now == opened else {
+    guard startOffset == nil || now == opened else {
       throw FileFault(file: name, "was changed while it was read.")
     }
     return piece
@@ -60,7 +60,7 @@ final class HostInput {
 
   /// Returns whether the input is a pipe with XML, in any encoding.
   func isPipeOfXML() throws(FileFault) -> Bool {
-    guard start == nil else { return false }
+    guard startOffset == nil else { return false }
     var bytes: [UInt8] = []
     func isSign(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x80 }
     while bytes.count < Self.pieceByteCount, !bytes.contains(where: isSign),
@@ -68,14 +68,14 @@ final class HostInput {
     {
       bytes += more
     }
-    first = bytes
+    peekedBytes = bytes
     return bytes.first(where: isSign) == UInt8(ascii: "<")
   }
 
   /// Returns the same bytes, so that they can be read several times: a pipe is copied to a
   /// temporary file.
   func whole() throws(FileFault) -> FileInput {
-    guard start == nil else { return input }
+    guard startOffset == nil else { return input }
     let advice = "Set TMPDIR to a directory with free space."
     guard let file = PosixFileSystem().temporaryFileIfPossible() else {
       throw FileFault(file: name, "needs a temporary file. \(advice)")

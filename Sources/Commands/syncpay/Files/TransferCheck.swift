@@ -17,7 +17,7 @@ struct TransferCheck {
   /// The payments that were made in another form, by their place in the file.
   private(set) var decided: [Int: FileOutcome] = [:]
   /// The stems that the file has more than once, and how often.
-  private var sizes: [String: Int] = [:]
+  private var repeatedStemCounts: [String: Int] = [:]
   /// For each id stem under which an earlier file may have had more payments, a payment of this
   /// file that is still unpaid.
   private var open: [String: ReadPayment] = [:]
@@ -37,7 +37,9 @@ struct TransferCheck {
     }
     let each = max(1, min(Self.beyondCount.each, Self.beyondCount.all / max(open.count, 1)))
     let beyond = open.flatMap { stem, payment in
-      (1...each).map { payment.with(id: Array("\(stem)\(sizes[stem, default: 1] + $0)".utf8)) }
+      (1...each).map {
+        payment.with(id: Array("\(stem)\(repeatedStemCounts[stem, default: 1] + $0)".utf8))
+      }
     }
     if let found = try await known(beyond).min(by: { $0.line < $1.line }) {
       throw Self.fault(found, "had more payments with this EndToEndId, and this may be one of them")
@@ -62,7 +64,7 @@ struct TransferCheck {
       part.map { $0.operation(hasMetadata: true) }
     ).enumerated() {
       guard let transfer = part[place].transfer else { continue }
-      if transfer.place > 1 { sizes[transfer.stem] = transfer.place }
+      if transfer.place > 1 { repeatedStemCounts[transfer.stem] = transfer.place }
       if case .other = finding { others.append(place) }
       isKnown = isKnown || finding.isKnown
       guard !finding.isKnown else { continue }

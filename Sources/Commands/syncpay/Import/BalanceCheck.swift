@@ -22,17 +22,19 @@ struct BalanceCheck {
   let stated: [StatedBalance]
   private let today: Day
   /// For each account its positions in `stated`, in ascending order.
-  private var places: [AccountKey: [Int]] = [:]
+  private var positionsByAccount: [AccountKey: [Int]] = [:]
   /// What the added rows change at each position since the account's previous one.
   private var changes: [Int128]
 
   init(_ all: [StatedBalance], today: Day) {
     (stated, self.today) = (all.sorted { ($0.day, $0.line) < ($1.day, $1.line) }, today)
     changes = all.map { _ in 0 }
-    for (place, one) in stated.enumerated() { places[one.account, default: []].append(place) }
+    for (place, one) in stated.enumerated() {
+      positionsByAccount[one.account, default: []].append(place)
+    }
   }
 
-  var accounts: Set<AccountKey> { Set(places.keys) }
+  var accounts: Set<AccountKey> { Set(positionsByAccount.keys) }
 
   /// Counts a payment that the ledger does not have yet. Without a day it is booked today.
   mutating func add(_ payment: PaymentOperation, on given: Day?) {
@@ -40,7 +42,7 @@ struct BalanceCheck {
     for (account, change) in [
       (payment.sender, -payment.minorUnits), (payment.receiver, payment.minorUnits),
     ] {
-      guard let own = places[account] else { continue }
+      guard let own = positionsByAccount[account] else { continue }
       let first: Int = partition(own.count) { stated[own[$0]].day < day }
       if first < own.count { changes[own[first]] += change }
     }
@@ -52,7 +54,7 @@ struct BalanceCheck {
     -> [Difference]
   {
     var balances: [Int128] = changes
-    for own in places.values {
+    for own in positionsByAccount.values {
       for (before, place) in zip(own, own.dropFirst()) { balances[place] += balances[before] }
     }
     try await reader.waitForIndex()
