@@ -176,12 +176,13 @@ enum FormatOneFooter {
     guard offset == end, hasher.finalize() == frame.digest(at: end) else { throw .footer }
     return LogCheckpoint(
       cluster: cluster, index: LogIndex(frame.integer(at: 24)), hash: frame.digest(at: 72),
-      lastSequence: EventSequence(frame.integer(at: 40)), root: try root(frame, before: plainEnd),
+      lastSequence: EventSequence(frame.integer(at: 40)),
+      root: try merkleRoot(frame, before: plainEnd),
       ledgerDigest: frame.digest(at: 136))
   }
 
   /// Returns the root of the Merkle tree: the first hash of the section "STRE".
-  private static func root(_ frame: [UInt8], before end: Int) throws(Damage) -> Digest256 {
+  private static func merkleRoot(_ frame: [UInt8], before end: Int) throws(Damage) -> Digest256 {
     var offset = fixedByteCount
     while offset + 8 + Digest256.byteCount <= end {
       if frame[offset...].starts(with: "STRE".utf8) { return frame.digest(at: offset + 8) }

@@ -39,7 +39,7 @@ package struct FormatOneReader: ~Copyable {
   private var successor: SegmentID?
   private var offset = 0
   /// The index and the first sequence of the next batch, and the least term that it may have.
-  private var due = (index: LogIndex(1), sequence: EventSequence(1), term: Term.zero)
+  private var expectedNext = (index: LogIndex(1), sequence: EventSequence(1), term: Term.zero)
   /// The hash of the last batch in both formats. A journal whose oldest segments were removed
   /// begins with the same hash in both.
   private var hashes = (original: Digest256.zero, converted: Digest256.zero)
@@ -54,12 +54,12 @@ package struct FormatOneReader: ~Copyable {
     _ id: SegmentID, _ bytes: MappedBytes, successor: SegmentID?
   ) throws(FormatOneError) {
     (file, self.successor, offset, end) = (bytes, successor, 0, nil)
-    if cluster == nil { due.index = id.firstIndex }
+    if cluster == nil { expectedNext.index = id.firstIndex }
     do throws(Damage) {
       let header = try FormatOneFileHeader(read(at: 0, count: FormatOneFileHeader.byteCount))
       guard header.firstIndex == id.firstIndex else { throw .misnamed(found: header.firstIndex) }
       if cluster == nil, id.firstIndex > LogIndex(1) {
-        due.sequence = header.firstSequence
+        expectedNext.sequence = header.firstSequence
         hashes = (header.previousHash, header.previousHash)
       }
       try requireNext(header.firstIndex, header.firstSequence, header.previousHash)
@@ -92,7 +92,7 @@ package struct FormatOneReader: ~Copyable {
     let header = try FormatOneBatchHeader(read(at: offset, count: FormatOneBatchHeader.byteCount))
     var fields = header.fields
     try requireNext(fields.index, fields.firstSequence, fields.previousHash)
-    guard fields.term >= due.term else { throw .termBelow(fields.term) }
+    guard fields.term >= expectedNext.term else { throw .termBelow(fields.term) }
     let isFirst = offset == FormatOneFileHeader.byteCount
     guard fields.startsSegment == isFirst || fields.index == LogIndex(1) else {
       throw .misplacedBoundary
@@ -112,7 +112,7 @@ package struct FormatOneReader: ~Copyable {
     let batch: Batch
     do { batch = try builder.build(fields, records: records) } catch { throw .batch(error) }
     hashes = (header.hash, batch.header.hash)
-    due = (fields.index.next, batch.header.sequenceAfter, fields.term)
+    expectedNext = (fields.index.next, batch.header.sequenceAfter, fields.term)
     offset = start + header.frameByteCount
     return batch
   }
@@ -120,7 +120,7 @@ package struct FormatOneReader: ~Copyable {
   private func footer(_ cluster: ClusterID) throws(Damage) -> LogCheckpoint {
     let frame = read(at: offset, count: SegmentFormat.footerByteCountMax + 1)
     let stated = try FormatOneFooter.statement(frame, cluster: cluster)
-    guard offset > FormatOneFileHeader.byteCount, stated.index == due.index.previous,
+    guard offset > FormatOneFileHeader.byteCount, stated.index == expectedNext.index.previous,
       stated.hash == hashes.original
     else { throw .footerMismatch }
     return stated
@@ -129,9 +129,11 @@ package struct FormatOneReader: ~Copyable {
   private func requireNext(
     _ index: LogIndex, _ sequence: EventSequence, _ previousHash: Digest256
   ) throws(Damage) {
-    guard index == due.index else { throw .outOfOrder(expected: due.index, found: index) }
-    guard sequence == due.sequence else {
-      throw .sequenceGap(expected: due.sequence, found: sequence)
+    guard index == expectedNext.index else {
+      throw .outOfOrder(expected: expectedNext.index, found: index)
+    }
+    guard sequence == expectedNext.sequence else {
+      throw .sequenceGap(expected: expectedNext.sequence, found: sequence)
     }
     guard previousHash == hashes.original else { throw .brokenChain }
   }
@@ -149,9 +151,9 @@ package struct FormatOneReader: ~Copyable {
       }
     let isSealed = read(at: max(0, byteCount - 4), count: 4).elementsEqual("SPFE".utf8)
     // Before a later segment only the footer can be incomplete.
-    let isLast = successor.map { $0.firstIndex == due.index } ?? !hasLaterBatch
+    let isLast = successor.map { $0.firstIndex == expectedNext.index } ?? !hasLaterBatch
     guard isUnwritten, !isSealed, isLast else {
-      throw FormatOneError(offset: offset, index: due.index, reason: reason)
+      throw FormatOneError(offset: offset, index: expectedNext.index, reason: reason)
     }
     end = .torn(byteCount: byteCount - offset)
   }

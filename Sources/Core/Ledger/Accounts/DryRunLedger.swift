@@ -26,11 +26,11 @@ package struct DryRunLedger: ~Copyable, Sendable {
   private var ledger: LedgerState
   private var overlay = Overlay()
   /// The ids that several operations have.
-  private var repeated: Set<TransactionID> = []
+  private var repeatedIDs: Set<TransactionID> = []
   /// The outcome of the first operation with each repeated id.
-  private var firsts: [EventSequence: DryRunOutcome] = [:]
+  private var firstOutcomes: [EventSequence: DryRunOutcome] = [:]
   /// The position of the next operation.
-  private var place = 0
+  private var nextPosition = 0
 
   /// Builds the dry run's ledger, which reads files. Limits are checked only for accounts with one
   /// of `checkedPrefixes`, or for all if that is nil.
@@ -51,27 +51,27 @@ package struct DryRunLedger: ~Copyable, Sendable {
     overlay.checkedPrefixes = checkedPrefixes
     var seen: Set<TransactionID> = []
     for operation in plan.operations where !seen.insert(operation.id).inserted {
-      repeated.insert(operation.id)
+      repeatedIDs.insert(operation.id)
     }
   }
 
   /// Decides the next operation. Precondition: there is one.
   package mutating func next() -> DryRunOutcome {
-    let (operation, sequence) = (plan.operations[place], ledger.lastSequence.next)
-    defer { (place, ledger.lastSequence) = (place + 1, sequence) }
-    guard known[place] == .new else { return DryRunOutcome(known: known[place]) }
+    let (operation, sequence) = (plan.operations[nextPosition], ledger.lastSequence.next)
+    defer { (nextPosition, ledger.lastSequence) = (nextPosition + 1, sequence) }
+    guard known[nextPosition] == .new else { return DryRunOutcome(known: known[nextPosition]) }
     let outcome = ledger.dryRun(operation, &overlay)
     guard outcome.code != .idReused else {
       return DryRunOutcome(known: .conflict(outcome.original))
     }
-    if outcome.code == .duplicate, var first = firsts[outcome.original] {
+    if outcome.code == .duplicate, var first = firstOutcomes[outcome.original] {
       first.isRepetition = true
       return first
     }
     var tried = DryRunOutcome(known: .new)
     (tried.rejection, tried.entries) = (outcome.rejection, ledger.entries(of: sequence))
     tried.unchecked = Set(overlay.unchecked).sorted { $0.lexicographicallyPrecedes($1) }
-    if repeated.contains(operation.id) { firsts[sequence] = tried }
+    if repeatedIDs.contains(operation.id) { firstOutcomes[sequence] = tried }
     return tried
   }
 }

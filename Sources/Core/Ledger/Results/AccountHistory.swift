@@ -13,7 +13,7 @@ package struct AccountHistory: Sendable {
   private let links: SegmentLinks
   private let openRows: [(head: EntryRow, bytes: [UInt8])]
   /// The row that was read last, with the number of its segment, or 0 for the open one.
-  private var cached: (entries: [Entry], segment: Int)?
+  private var cachedRow: (entries: [Entry], segment: Int)?
 
   fileprivate init?(_ results: borrowing LedgerResults, key: Int, at positions: [EntryPosition]) {
     guard let storage = results.storage else { return nil }
@@ -32,8 +32,8 @@ package struct AccountHistory: Sendable {
   /// Returns the last entry at or before a position, or nil if there is none. Successive calls are
   /// fastest in descending order.
   package mutating func lastEntry(by position: EntryPosition) throws(DerivedFileProblem) -> Entry? {
-    if !isCached(position) { cached = try row(for: position) }
-    guard let entries = cached?.entries else { return nil }
+    if !isCached(position) { cachedRow = try row(for: position) }
+    guard let entries = cachedRow?.entries else { return nil }
     let count = partition(entries.count) { position.includes(entries[$0]) }
     return count > 0 ? entries[count - 1] : nil
   }
@@ -54,7 +54,7 @@ package struct AccountHistory: Sendable {
     in events: ClosedRange<EventSequence>
   ) throws(DerivedFileProblem) -> [ArraySlice<Entry>] {
     var (rows, position) = ([ArraySlice<Entry>](), EntryPosition.sequence(events.upperBound))
-    while try lastEntry(by: position) != nil, let row = cached?.entries {
+    while try lastEntry(by: position) != nil, let row = cachedRow?.entries {
       let start: Int = partition(row.count) { row[$0].sequence < events.lowerBound }
       rows.append(row[start..<max(start, partition(row.count) { position.includes(row[$0]) })])
       guard start == 0, row[0].number > 1 || row[0].sequence > events.lowerBound else { break }
@@ -74,7 +74,7 @@ package struct AccountHistory: Sendable {
 
   /// Returns whether the position lies within the row that was read last.
   private func isCached(_ position: EntryPosition) -> Bool {
-    guard let first = cached?.entries.first, let last = cached?.entries.last,
+    guard let first = cachedRow?.entries.first, let last = cachedRow?.entries.last,
       position.includes(first)
     else { return false }
     // An event with steps may have further entries in the next row.
@@ -87,12 +87,12 @@ package struct AccountHistory: Sendable {
   ) throws(DerivedFileProblem) -> (entries: [Entry], segment: Int)? {
     let openCount = partition(openRows.count) { openRows[$0].head.begins(by: position) }
     // The rows with rejections begin their numbers again in each segment.
-    if openCount > 0, guess(position) == nil {
+    if openCount > 0, lastPossibleSegment(position) == nil {
       let bytes = openRows[openCount - 1].bytes
       return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0)
     }
     var links = links
-    if let guess = guess(position) {
+    if let guess = lastPossibleSegment(position) {
       switch try lookup(guess, position) {
       case .found(let entries): return (entries, guess)
       case .earlier(let earlier): links = earlier
@@ -123,12 +123,12 @@ package struct AccountHistory: Sendable {
 
   /// Returns a segment after which no entry lies at or before the position, or nil if none is
   /// known.
-  private func guess(_ position: EntryPosition) -> Int? {
+  private func lastPossibleSegment(_ position: EntryPosition) -> Int? {
     if case .sequence(let sequence) = position {
       let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
       return count < sealed.count ? count + 1 : nil
     }
-    guard let (entries, segment) = cached, segment > 0, let first = entries.first,
+    guard let (entries, segment) = cachedRow, segment > 0, let first = entries.first,
       !position.includes(first)
     else { return nil }
     return segment

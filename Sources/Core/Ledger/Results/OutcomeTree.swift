@@ -23,9 +23,9 @@ struct OutcomeTree: Sendable {
   private(set) var tail = ByteWriter()
   private var spareWriter: ByteWriter? = ByteWriter()
   /// Leaves of the current batch that are not in the tree yet.
-  private var pending = PendingOutcomeLeaves()
+  private var pendingLeaves = PendingOutcomeLeaves()
   /// A record of the current batch: its index and its offset.
-  private var place = (index: 0, offset: 0)
+  private var recordCursor = (index: 0, offset: 0)
 
   /// Length of the stream of a tree with `size` leaves.
   static func byteCount(size: UInt64) -> UInt64 {
@@ -37,7 +37,7 @@ struct OutcomeTree: Sendable {
   /// All pages of the open segment; the last one may be shorter.
   var pages: [[UInt8]] { tail.count > 0 ? fullPages + [tail.bytes] : fullPages }
 
-  mutating func beginBatch() { place = (0, 0) }
+  mutating func beginBatch() { recordCursor = (0, 0) }
 
   /// Returns an empty writer for the next statement.
   mutating func takeWriter() -> ByteWriter {
@@ -51,22 +51,22 @@ struct OutcomeTree: Sendable {
     _ statement: consuming ByteWriter, at index: Int, in records: borrowing RawSpan,
     sequence: UInt64, isKept: Bool
   ) {
-    var cursor = RecordCursor(records, from: place.offset)
-    for _ in place.index..<index { _ = try? cursor.next(in: records) }
+    var cursor = RecordCursor(records, from: recordCursor.offset)
+    for _ in recordCursor.index..<index { _ = try? cursor.next(in: records) }
     let start = cursor.offset
     _ = try? cursor.next(in: records)
-    place = (index + 1, cursor.offset)
-    pending.add(
+    recordCursor = (index + 1, cursor.offset)
+    pendingLeaves.add(
       sequence: sequence, record: records.extracting(start..<cursor.offset),
       statement: statement.bytes.span.bytes)
     spareWriter = statement
-    if pending.byteCount >= Self.pendingByteCountMax { hashPending(isKept: isKept) }
+    if pendingLeaves.byteCount >= Self.pendingByteCountMax { hashPending(isKept: isKept) }
   }
 
   /// Takes the pending leaves into the tree. Call it at the end of each batch.
   mutating func hashPending(isKept: Bool) {
-    guard pending.byteCount > 0 else { return }
-    let (leaves, hashes) = pending.take()
+    guard pendingLeaves.byteCount > 0 else { return }
+    let (leaves, hashes) = pendingLeaves.take()
     var (size, stored) = (frontier.size, [ArraySlice<Digest256>]())
     frontier.append(hashes) { height, nodes in
       if isKept, height >= Self.storedHeight { stored.append(nodes[...]) }

@@ -56,7 +56,7 @@ struct ResultsFile {
   }
 
   /// Reads `count` bytes and the check that follows them.
-  private func checked(part: UInt64, count: Int) throws(DerivedFileProblem) -> [UInt8] {
+  private func readChecked(part: UInt64, count: Int) throws(DerivedFileProblem) -> [UInt8] {
     let bytes = try file.bytes(at: part * UInt64(Self.pageByteCount), count + 8)
     let span = bytes.span.bytes
     let stored = span.unsafeLoadUnaligned(fromByteOffset: count, as: UInt64.self)
@@ -66,13 +66,13 @@ struct ResultsFile {
 
   /// Checks every part.
   func checkAll() throws(DerivedFileProblem) {
-    for page in 0..<pageCount { _ = try checked(part: page, count: Self.checkOffset) }
+    for page in 0..<pageCount { _ = try readChecked(part: page, count: Self.checkOffset) }
     _ = try stretches()
   }
 
   /// Returns the segment's stretches, in order.
   func stretches() throws(DerivedFileProblem) -> [TimeStretch] {
-    let bytes = try checked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
+    let bytes = try readChecked(part: pageCount, count: stretchCount * TimeStretch.byteCount)
     var (reader, stretches) = (ByteReader(0..<bytes.count), [TimeStretch]())
     do throws(DecodeError) {
       for _ in 0..<stretchCount {
@@ -84,7 +84,8 @@ struct ResultsFile {
 
   /// Returns a page of the segment's part of the tree of outcomes.
   func outcomePage(_ number: Int) throws(DerivedFileProblem) -> [UInt8] {
-    try checked(part: stepPages.upperBound + UInt64(number), count: Self.checkOffset).dropLast(8)
+    try readChecked(part: stepPages.upperBound + UInt64(number), count: Self.checkOffset).dropLast(
+      8)
   }
 
   /// Finds a row by bisection over the pages.
@@ -158,7 +159,7 @@ struct ResultsFile {
   private func steps(
     page: UInt64, _ accountCount: Int, countMax: Int = .max
   ) throws(DerivedFileProblem) -> [StepFacts] {
-    let bytes = try checked(part: page, count: Self.checkOffset)
+    let bytes = try readChecked(part: page, count: Self.checkOffset)
     var (reader, steps) = (ByteReader(0..<Self.checkOffset), [StepFacts]())
     do throws(DecodeError) {
       while steps.count < countMax, try reader.isPresent(in: bytes.span.bytes) {
@@ -202,7 +203,7 @@ struct ResultsFile {
   private func visitRows(
     page: UInt64, _ visit: (Int, SegmentLinks, EntryRow, () -> [Entry]) -> Bool
   ) throws(DerivedFileProblem) {
-    let bytes = try checked(part: page, count: Self.checkOffset)
+    let bytes = try readChecked(part: page, count: Self.checkOffset)
     var (reader, key) = (ByteReader(0..<Self.checkOffset), -1)
     do throws(DecodeError) {
       while !reader.isAtEnd, case let step = try reader.varint(in: bytes.span.bytes), step > 0 {

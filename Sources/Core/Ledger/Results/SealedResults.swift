@@ -103,7 +103,7 @@ final class SealedResults: Sendable {
   let facts: SegmentFacts
   private let unwritten: Mutex<UnwrittenResults?>
   /// Locked while the file is written.
-  private let writing = Mutex(())
+  private let writeLock = Mutex(())
   private let failureCount = Atomic(0)
 
   init(_ facts: SegmentFacts, unwritten: UnwrittenResults? = nil) {
@@ -117,7 +117,7 @@ final class SealedResults: Sendable {
   /// Writes the file unless it is there, and returns when that is over, whoever does it. After a
   /// failure the results stay in memory.
   func write(to storage: any DerivedFileStorage) {
-    writing.withLock { _ in
+    writeLock.withLock { _ in
       guard let results = unwritten.withLock({ $0 }) else { return }
       do throws(DerivedFileProblem) {
         // A replay finds the files of the run before it, and replaces only corrupted ones.

@@ -30,7 +30,7 @@ struct Overlay: Sendable {
   /// The accounts that the operation has accessed, in the order of their first access.
   private(set) var slots: [Slot] = []
   /// By account number, the positions of the slots after the first ``searchedCountMax``.
-  private var places: [Int: Int] = [:]
+  private var slotsByAccount: [Int: Int] = [:]
   /// The accounts that were asked for and that the ledger does not have, with their slots.
   private(set) var newKeys: [(key: AccountKey, slot: Int)] = []
   /// The entries made, in order, each with the position of its account in ``slots``.
@@ -40,7 +40,7 @@ struct Overlay: Sendable {
   /// The new turnovers of the currencies in which they have changed.
   private(set) var turnovers: [(currency: Currency, total: Int128)] = []
   /// The slots of the accounts that were opened, in order.
-  fileprivate var opened: [Int] = []
+  fileprivate var openedSlots: [Int] = []
   /// The facts that were set, in order. An id may occur again.
   private(set) var steps: [StepFacts] = []
   /// The last position of each id in the steps after the first ``searchedCountMax``.
@@ -69,14 +69,14 @@ struct Overlay: Sendable {
     slots.removeAll(keepingCapacity: true)
     entries.removeAll(keepingCapacity: true)
     steps.removeAll(keepingCapacity: true)
-    if !places.isEmpty { places = [:] }
+    if !slotsByAccount.isEmpty { slotsByAccount = [:] }
     if !stepPlaces.isEmpty { stepPlaces = [:] }
     if !unchecked.isEmpty { unchecked = [] }
     if !currencies.isEmpty { currencies = [] }
     if !turnovers.isEmpty { turnovers.removeAll(keepingCapacity: true) }
     guard !newKeys.isEmpty else { return }
     newKeys.removeAll(keepingCapacity: true)
-    opened.removeAll(keepingCapacity: true)
+    openedSlots.removeAll(keepingCapacity: true)
   }
 
   // MARK: Reading
@@ -94,13 +94,13 @@ struct Overlay: Sendable {
 
   /// Returns the position in ``slots`` of the account with a number.
   mutating func slot(number: Int, over ledger: borrowing LedgerState) -> Int {
-    guard number < ledger.accounts.count else { return opened[number - ledger.accounts.count] }
+    guard number < ledger.accounts.count else { return openedSlots[number - ledger.accounts.count] }
     for place in 0..<min(slots.count, Self.searchedCountMax) where slots[place].number == number {
       return place
     }
     if slots.count >= Self.searchedCountMax {
-      if let place = places[number] { return place }
-      places[number] = slots.count
+      if let place = slotsByAccount[number] { return place }
+      slotsByAccount[number] = slots.count
     }
     slots.append(
       Slot(
@@ -156,7 +156,7 @@ struct Overlay: Sendable {
 
   /// Returns the number of accounts, with the changes.
   func accountCount(over ledger: borrowing LedgerState) -> Int {
-    ledger.accounts.count + ledger.hidden.accountCount + opened.count
+    ledger.accounts.count + ledger.hidden.accountCount + openedSlots.count
   }
 
   /// Returns the currency with this code, with the decimals that are fixed for it, or nil if none
@@ -186,8 +186,10 @@ struct Overlay: Sendable {
 
   mutating func openIfNew(_ slot: Int, over ledger: borrowing LedgerState) {
     guard slots[slot].state == nil else { return }
-    (slots[slot].state, slots[slot].number) = (AccountState(), ledger.accounts.count + opened.count)
-    opened.append(slot)
+    (slots[slot].state, slots[slot].number) = (
+      AccountState(), ledger.accounts.count + openedSlots.count
+    )
+    openedSlots.append(slot)
     fix(slots[slot].currency, over: ledger)
   }
 
@@ -250,7 +252,7 @@ extension LedgerState {
     if overlay.isForced { forcedCount += 1 }
     for currency in overlay.currencies { currencyList.insert(currency) }
     for (currency, total) in overlay.turnovers { turnovers[currency] = total }
-    for slot in overlay.opened {
+    for slot in overlay.openedSlots {
       if let place = overlay.slots[slot].newKey { _ = accounts.open(overlay.newKeys[place].key) }
     }
     for slot in overlay.slots {

@@ -23,11 +23,11 @@ package struct StepArchive: Sendable {
     }
     let first = try read(sequence, in: home)
     guard !first.isEmpty else {
-      return try newest(StepID(sequence, member: nil)).map { [$0] } ?? []
+      return try newestRevision(StepID(sequence, member: nil)).map { [$0] } ?? []
     }
     return try first.map { made throws(TransactionHistoryError) in
       if let facts = memory[made.id] { return facts }
-      return try newest(made.id) ?? made
+      return try newestRevision(made.id) ?? made
     }
   }
 
@@ -38,7 +38,7 @@ package struct StepArchive: Sendable {
 
   /// Returns the last revision of a step, or nil if it has none after its first. All revisions up
   /// to the last one exist, so the distance doubles while one is found, and halves otherwise.
-  private func newest(_ id: StepID) throws(TransactionHistoryError) -> StepFacts? {
+  private func newestRevision(_ id: StepID) throws(TransactionHistoryError) -> StepFacts? {
     var (newest, distance) = (StepFacts?.none, UInt32(1))
     while distance > 0 {
       let found = try find(id, revision: (newest?.revision ?? 0) &+ distance)

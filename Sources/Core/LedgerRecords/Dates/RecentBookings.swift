@@ -10,29 +10,30 @@ package struct RecentBookings: Hashable, Sendable {
   private static let quarterNanoseconds: Int64 = 900_000_000_000
 
   /// The value dates of the operations that moved money.
-  private var days: SuffixMinimum
+  private var valueDates: SuffixMinimum
   /// The earliest times in the batches that moved money, in quarters of an hour.
-  private var quarters: SuffixMinimum
+  private var quarterHours: SuffixMinimum
 
   /// Starts tracking after an event. Up to that event, anything may have been booked on any day.
   init(unknownThrough sequence: EventSequence) {
-    (days, quarters) = (SuffixMinimum(at: sequence), SuffixMinimum(at: sequence))
+    (valueDates, quarterHours) = (SuffixMinimum(at: sequence), SuffixMinimum(at: sequence))
   }
 
   package mutating func note(valueDate: Day, at sequence: EventSequence) {
-    days.append(UInt32(valueDate.number), at: sequence, countMax: 512)
+    valueDates.append(UInt32(valueDate.number), at: sequence, countMax: 512)
   }
 
   /// Records that money has moved. `time` is the corrected time in nanoseconds since 1970.
   package mutating func note(time: Int64, at sequence: EventSequence) {
-    quarters.append(UInt32(clamping: time / Self.quarterNanoseconds), at: sequence, countMax: 256)
+    quarterHours.append(
+      UInt32(clamping: time / Self.quarterNanoseconds), at: sequence, countMax: 256)
   }
 
   /// Returns whether an event after `sequence` may have changed the days up to the last one of a
   /// closing.
   package func mayHaveChanged(_ closing: ClosePeriod, after sequence: EventSequence) -> Bool {
-    if let day = days.minimum(after: sequence), day <= closing.through.number { return true }
-    guard let quarter = quarters.minimum(after: sequence) else { return false }
+    if let day = valueDates.minimum(after: sequence), day <= closing.through.number { return true }
+    guard let quarter = quarterHours.minimum(after: sequence) else { return false }
     let time: Int64 = Int64(clamping: Int128(quarter) * Int128(Self.quarterNanoseconds))
     return closing.zone.day(at: time) <= closing.through
   }
@@ -40,7 +41,7 @@ package struct RecentBookings: Hashable, Sendable {
   /// For the days and then the quarters: a varint count, and this many u32 values with u64
   /// sequences.
   func encode(into writer: inout ByteWriter) {
-    for part in [days, quarters] {
+    for part in [valueDates, quarterHours] {
       writer.varint(UInt64(part.earlier.count + 1))
       for mark in part.earlier + [part.last] {
         writer.integer(mark.value)
@@ -50,8 +51,8 @@ package struct RecentBookings: Hashable, Sendable {
   }
 
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
-    days = try SuffixMinimum(from: &reader, in: bytes)
-    quarters = try SuffixMinimum(from: &reader, in: bytes)
+    valueDates = try SuffixMinimum(from: &reader, in: bytes)
+    quarterHours = try SuffixMinimum(from: &reader, in: bytes)
   }
 }
 

@@ -71,14 +71,14 @@ public struct ClientOperation: Hashable, Sendable {
   }
 
   /// The operation as a ``Payment``, or nil if it needs more than a plain payment's record.
-  private var plain: PaymentDraft? {
+  private var plainPayment: PaymentDraft? {
     content.asPayment?.isPlain == true && valueDate == nil ? payment() : nil
   }
 
   /// A hash of the request. Two operations with the same id are the same request only if their
   /// fingerprints are equal.
   package var fingerprint: UInt64 {
-    if let identity = plain?.unstamped.identity { return identity.fingerprint }
+    if let identity = plainPayment?.unstamped.identity { return identity.fingerprint }
     let payload = content.asRequested.payload
     return Self.fingerprint(
       of: type(of: content).kind, valueDate, 0..<payload.count, in: payload.span.bytes)
@@ -95,7 +95,7 @@ public struct ClientOperation: Hashable, Sendable {
   /// The lowest level of the log at which the operation may be logged.
   package var featureLevel: Int64 {
     let own =
-      plain == nil
+      plainPayment == nil
       ? max(type(of: content).kind.featureLevel, content.stepsLevel)
       : EventKind.payment.featureLevel
     let dated = valueDate == nil ? FeatureLevel.first : FeatureLevel.dates
@@ -104,7 +104,7 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The parts of the record besides the timestamp.
   var parts: (kind: EventKind, flags: UInt8, payload: [UInt8]) {
-    if let plain { return (.payment, plain.flags, plain.payload) }
+    if let plainPayment { return (.payment, plainPayment.flags, plainPayment.payload) }
     var writer = ByteWriter(capacity: 160)
     id.encode(into: &writer)
     if let principal { ClusterMember.encode(principal, into: &writer) }
@@ -156,7 +156,7 @@ public struct ClientOperation: Hashable, Sendable {
     func event<Content: OperationContent>(_ content: Content) -> any EventContent {
       OperationEvent<Content>(operation: self, stamp: stamp)
     }
-    return plain.map { Payment(draft: $0, stamp: stamp) } ?? event(content)
+    return plainPayment.map { Payment(draft: $0, stamp: stamp) } ?? event(content)
   }
 
   /// Writes `transaction_id`, the fields, and `principal` if there is one.

@@ -78,7 +78,7 @@ package struct Rejection: Error, Hashable, Sendable {
 
   /// Returns the cause and the remedy, and names the account at fault.
   package func reason(naming account: AccountKey?) -> String {
-    cause(naming: account) + (cure.map { "; " + $0 } ?? "")
+    cause(naming: account) + (advice.map { "; " + $0 } ?? "")
   }
 
   /// Returns the cause of the rejection without the remedy.
@@ -116,7 +116,7 @@ package struct Rejection: Error, Hashable, Sendable {
   }
 
   /// What the client can do about the rejection, or nil if that is obvious from the cause.
-  private var cure: String? {
+  private var advice: String? {
     switch code {
     case .accountsFull: "use existing accounts"
     case .insufficientFunds: "add money to it, or lower its floor"

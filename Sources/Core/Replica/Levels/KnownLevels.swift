@@ -11,7 +11,7 @@ struct KnownLevels {
   /// any version.
   private(set) var connected: [NodeID: Int64] = [:]
   /// Nodes that were refused for their level, with the tick of the last refusal.
-  private var refused: [NodeID: (level: Int64, tick: Int)] = [:]
+  private var refusedNodes: [NodeID: (level: Int64, tick: Int)] = [:]
   /// The lowest level that any peer has announced since the start.
   private(set) var lowestAnnounced = Int64.max
   /// The batches that set the log's level and were not applied at the start, in ascending order.
@@ -26,7 +26,7 @@ struct KnownLevels {
 
   mutating func connect(_ peer: NodeID, level: Int64) {
     connected[peer] = level
-    refused[peer] = nil
+    refusedNodes[peer] = nil
     lowestAnnounced = min(lowestAnnounced, level)
   }
 
@@ -34,15 +34,15 @@ struct KnownLevels {
 
   /// Records that a node was refused for this level, or nil if its level was no obstacle.
   mutating func setRefused(_ peer: NodeID, level: Int64?, tick: Int) {
-    refused = refused.filter { tick - $0.value.tick < Self.refusedTicksMax }
-    refused[peer] = level.map { ($0, tick) }
+    refusedNodes = refusedNodes.filter { tick - $0.value.tick < Self.refusedTicksMax }
+    refusedNodes[peer] = level.map { ($0, tick) }
   }
 
   /// Returns the level of a peer that is connected, or was refused for its level just now;
   /// otherwise nil.
   func level(of peer: NodeID, tick: Int) -> Int64? {
     connected[peer]
-      ?? refused[peer].flatMap { tick - $0.tick < Self.refusedTicksMax ? $0.level : nil }
+      ?? refusedNodes[peer].flatMap { tick - $0.tick < Self.refusedTicksMax ? $0.level : nil }
   }
 
   mutating func append(raise level: Int64, at index: LogIndex) { raises.append((index, level)) }

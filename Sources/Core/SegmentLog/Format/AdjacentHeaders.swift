@@ -12,7 +12,7 @@ package struct AdjacentHeaders {
   private static let distanceMax: Int = 64 << 10
 
   /// The offset of the next header.
-  private var next: Int = 0
+  private var nextOffset: Int = 0
   /// The number of headers from `next` on whose checks are right.
   private var checkedCount: Int = 0
   private var messages: HeaderMessages = HeaderMessages()
@@ -23,11 +23,11 @@ package struct AdjacentHeaders {
   package mutating func decode(at offset: Int, in bytes: borrowing RawSpan) throws(BatchError)
     -> BatchHeader
   {
-    if offset != next || checkedCount == 0 { checkGroup(at: offset, in: bytes) }
+    if offset != nextOffset || checkedCount == 0 { checkGroup(at: offset, in: bytes) }
     guard checkedCount > 0, let header = BatchHeader.decodeUnchecked(at: offset, in: bytes) else {
       return try BatchHeader.decode(at: offset, in: bytes)
     }
-    (next, checkedCount) = (offset + header.batchByteCount, checkedCount - 1)
+    (nextOffset, checkedCount) = (offset + header.batchByteCount, checkedCount - 1)
     return header
   }
 
@@ -43,7 +43,7 @@ package struct AdjacentHeaders {
       offset += outline.batchByteCount
     }
     let digests: [Digest256] = messages.takeDigests()
-    next = start
+    nextOffset = start
     checkedCount = checks.indices.first { digests[$0].check != checks[$0] } ?? checks.count
   }
 }
