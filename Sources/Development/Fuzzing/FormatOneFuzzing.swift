@@ -80,7 +80,7 @@ enum FormatOneSeeds {
     for offset in [32, 40] { file.patch(UInt64(1), at: offset) }
     var (hash, sequence) = (Digest256.zero, 1)
     for (number, (records, count)) in batches.enumerated() {
-      let frame = records.isEmpty ? [] : stored(records)
+      let frame = records.isEmpty ? [] : uncompressedFrame(records)
       var batch = header("SPBH", byteCount: 212)
       for (value, offset) in [(number + 1, 16), (1, 24), (sequence, 32)] {
         batch.patch(UInt64(value), at: offset)
@@ -126,7 +126,7 @@ enum FormatOneSeeds {
   }
 
   /// Returns an LZ4 frame with one block that is not compressed.
-  private static func stored(_ records: [UInt8]) -> [UInt8] {
+  private static func uncompressedFrame(_ records: [UInt8]) -> [UInt8] {
     var writer = ByteWriter()
     writer.append(contentsOf: [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
     writer.integer(UInt32(records.count) | 1 << 31)

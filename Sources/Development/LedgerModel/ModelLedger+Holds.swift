@@ -107,7 +107,7 @@ extension ModelLedger {
 
   /// Returns the requested amount in the minor units of a step's currency, or nil if it has too
   /// many decimals.
-  private func asked(_ amount: DecimalAmount?, of step: Step) -> Int128? {
+  private func requestedUnits(_ amount: DecimalAmount?, of step: Step) -> Int128? {
     guard let text = amount?.text else { return step.amount - step.used }
     let decimals = step.accounts[0].currency.exponent
     guard text.drop(while: { $0 != "." }).count <= decimals + 1 else { return nil }
@@ -118,10 +118,10 @@ extension ModelLedger {
     let paying: OperationScope? = scope.map { OperationScope(paying: $0.paying, capturing: []) }
     if let fault = fault(of: find(change.hold)?.step, paying) { return fault }
     guard case (let id, var hold)? = find(change.hold),
-      let total = change.amount == nil ? hold.amount : asked(change.amount, of: hold)
+      let total = change.amount == nil ? hold.amount : requestedUnits(change.amount, of: hold)
     else { return (.amountTooPrecise, nil) }
     if let expected = change.expected {
-      let units: Int128? = expected.amount == nil ? 0 : asked(expected.amount, of: hold)
+      let units: Int128? = expected.amount == nil ? 0 : requestedUnits(expected.amount, of: hold)
       if units != hold.amount { return (units == nil ? .amountTooPrecise : .amountChanged, nil) }
     }
     if change.amount != nil, total <= hold.used { return (.belowCaptured, nil) }
@@ -145,7 +145,8 @@ extension ModelLedger {
     {
       return fault
     }
-    guard var (id, hold) = find(capture.hold), let moved = asked(capture.amount, of: hold) else {
+    guard var (id, hold) = find(capture.hold), let moved = requestedUnits(capture.amount, of: hold)
+    else {
       return (.amountTooPrecise, nil)
     }
     let (keys, before) = (hold.accounts, hold.state == .open ? hold.amount - hold.used : 0)
@@ -202,7 +203,9 @@ extension ModelLedger {
     var total: Int128 = 0
     for (id, original) in originals {
       var step = original
-      guard let amount = asked(refund.amount, of: step) else { return (.amountTooPrecise, nil) }
+      guard let amount = requestedUnits(refund.amount, of: step) else {
+        return (.amountTooPrecise, nil)
+      }
       if amount > step.amount - step.used { return (.aboveRefundable, nil) }
       if amount == 0 { continue }
       if let fault = fault(

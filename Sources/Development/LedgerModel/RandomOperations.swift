@@ -107,7 +107,9 @@ package enum RandomOperations {
     guard Int.random(in: 0..<4, using: &random) == 0 else {
       return step(earlier, payment, using: &random)
     }
-    if Int.random(in: 0..<16, using: &random) == 0 { return wide(earlier, payment, using: &random) }
+    if Int.random(in: 0..<16, using: &random) == 0 {
+      return largeGroup(earlier, payment, using: &random)
+    }
     var members: [any OperationContent] = []
     for _ in 0..<Int.random(in: 1...4, using: &random) {
       let itself = ClientOperation(id: payment.id, GroupOperation(members))
@@ -125,7 +127,7 @@ package enum RandomOperations {
 
   /// Returns a group of up to the most members, of which each is likely to be applied: refunds of
   /// earlier groups, and small payments and holds.
-  private static func wide(
+  private static func largeGroup(
     _ earlier: [ClientOperation], _ payment: PaymentDraft, using random: inout SeededGenerator
   ) -> GroupOperation {
     let most = GroupOperation.memberCountMax
