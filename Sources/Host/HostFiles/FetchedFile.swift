@@ -97,7 +97,7 @@ package final class FetchedFile: ByteSupply {
   private func load(_ wanted: Range<Int>) throws(FileError) {
     let range = wanted.clamped(to: 0..<byteCount)
     let held = try state.withLock { state throws(FileError) -> Int? in
-      let hasFetched = state.isChecked ? false : try fill(range, &state)
+      let hasFetched = state.isChecked ? false : try fetchMissingBlocks(range, &state)
       state.holdCount += 1
       return hasFetched ? state.isThere.count(where: \.self) * Self.blockByteCount : nil
     }
@@ -105,7 +105,9 @@ package final class FetchedFile: ByteSupply {
   }
 
   /// Fetches the missing blocks, and returns whether there were any.
-  private func fill(_ range: Range<Int>, _ state: inout State) throws(FileError) -> Bool {
+  private func fetchMissingBlocks(_ range: Range<Int>, _ state: inout State) throws(FileError)
+    -> Bool
+  {
     let copy = if let copy = state.copy { copy } else { try makeCopy(&state) }
     let size = Self.blockByteCount
     var blocks = range.lowerBound / size..<(range.upperBound + size - 1) / size

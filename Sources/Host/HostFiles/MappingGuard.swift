@@ -12,7 +12,7 @@ enum MappingGuard {
   private static let mappings = Mutex<[UInt: UInt]>([:])
 
   /// The action for SIGBUS before this one was installed.
-  private static let earlier: Mutex<sigaction> = {
+  private static let previousAction: Mutex<sigaction> = {
     var (action, before) = (sigaction(), sigaction())
     action.__sigaction_handler.sa_sigaction = { _, information, _ in
       MappingGuard.handle(information?.pointee)
@@ -24,7 +24,7 @@ enum MappingGuard {
 
   /// Guards a mapping until ``remove(_:)``.
   static func add(_ mapping: UnsafeRawBufferPointer) {
-    earlier.withLock { _ in }
+    previousAction.withLock { _ in }
     mappings.withLock { $0[UInt(bitPattern: mapping.baseAddress)] = UInt(mapping.count) }
   }
 
@@ -40,7 +40,7 @@ enum MappingGuard {
     {
       return
     }
-    earlier.withLock { _ = sigaction(SIGBUS, &$0, nil) }
+    previousAction.withLock { _ = sigaction(SIGBUS, &$0, nil) }
     // After a real fault, the instruction runs again and raises the signal a second time.
     if information?.si_code ?? 0 <= 0 { raise(SIGBUS) }
   }
