@@ -18,7 +18,7 @@ package struct StoreFiles {
 
   private let path: String
   /// The database and the log, as they were last seen.
-  private var known: [stat] = []
+  private var lastSeenFiles: [stat] = []
   /// The size of the log when readers last kept a checkpoint from ending.
   private var triedByteCount: Int = 0
 
@@ -46,9 +46,9 @@ package struct StoreFiles {
   mutating func check() throws(StoreDamage) {
     let present: [stat] = present
     guard present[0].st_ino != 0,
-      zip(known, present).allSatisfy({ $0.st_ino == $1.st_ino && $0.st_size <= $1.st_size })
+      zip(lastSeenFiles, present).allSatisfy({ $0.st_ino == $1.st_ino && $0.st_size <= $1.st_size })
     else { throw StoreDamage() }
-    known = present
+    lastSeenFiles = present
   }
 
   /// Finishes a checkpoint that a crash has interrupted. Throws if the log has lost pages of it.
@@ -80,7 +80,7 @@ package struct StoreFiles {
   /// Moves the log into the database, if it is long. Readers delay that, and not the writer.
   mutating func checkpoint(_ database: Database, isUrgent: Bool = false) throws {
     try check()
-    let size: Int = known[1].st_size
+    let size: Int = lastSeenFiles[1].st_size
     guard size > 0 else { return _ = unlink(markerPath) }
     guard isUrgent || size > triedByteCount + Self.logByteCountMax else { return }
     let count: Int = Database.pageCount(inLogOf: size)
@@ -91,6 +91,6 @@ package struct StoreFiles {
     try mark("\(count) \(logName ?? "0")")
     guard try database.checkpoint(.truncate).isComplete else { return }
     unlink(markerPath)
-    (triedByteCount, known[1].st_size) = (0, 0)
+    (triedByteCount, lastSeenFiles[1].st_size) = (0, 0)
   }
 }

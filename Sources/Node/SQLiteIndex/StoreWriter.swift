@@ -31,7 +31,7 @@ package final class StoreWriter: @unchecked Sendable {
   private let database: Database
   private var pending: [Change] = []
   /// The places in ``pending``, by slot and day.
-  private var places: [Int: Int] = [:]
+  private var pendingPositions: [Int: Int] = [:]
   /// By slot, the place that was used last. Most steps are of the same day, and need no look-up.
   private var lastPlaces: [Int] = []
   /// A slot is valid until the next ``makeRoom()``.
@@ -163,9 +163,9 @@ package final class StoreWriter: @unchecked Sendable {
     while lastPlaces.count <= slot { lastPlaces.append(-1) }
     if case let last = lastPlaces[slot], last >= 0, pending[last].day == day { return last }
     let key: Int = day.number << 32 | slot
-    let place: Int = places[key] ?? pending.count
+    let place: Int = pendingPositions[key] ?? pending.count
     if place == pending.count {
-      places[key] = place
+      pendingPositions[key] = place
       pending.append(Change(slot: slot, day: day))
     }
     lastPlaces[slot] = place
@@ -199,7 +199,7 @@ package final class StoreWriter: @unchecked Sendable {
       $0.slot == $1.slot ? $0.day < $1.day : keys[$0.slot] < keys[$1.slot]
     }[...]
     for change in pending { lastPlaces[change.slot] = -1 }
-    (pending, places, displacedCount) = ([], [:], 0)
+    (pending, pendingPositions, displacedCount) = ([], [:], 0)
     while let first = rest.first {
       let block = first.day.number >> StoreFormat.blockShift
       let row = rest.prefix {

@@ -9,7 +9,7 @@ struct TermHasher: Sendable {
   private static let referenceSeed: UInt64 = SearchTerm(.reference, []).seed
   private static let originalSeed: UInt64 = SearchTerm(.original, []).seed
   /// The hash of each type's term, indexed by the number of the event kind.
-  private static let types: [(whole: UInt64, leg: UInt64)] = (0...UInt8.max).map { number in
+  private static let typeHashes: [(whole: UInt64, leg: UInt64)] = (0...UInt8.max).map { number in
     let name: String = EventKind(rawValue: number)?.operationType?.name ?? ""
     return (SearchTerm(.type, name.utf8).hash, SearchTerm(.memberType, name.utf8).hash)
   }
@@ -24,7 +24,7 @@ struct TermHasher: Sendable {
   var count: Int { hashes.count }
 
   mutating func addType(_ kind: EventKind, isLeg: Bool = false) {
-    let both = Self.types[Int(kind.rawValue)]
+    let both = Self.typeHashes[Int(kind.rawValue)]
     hashes.append(isLeg ? both.leg : both.whole)
   }
 

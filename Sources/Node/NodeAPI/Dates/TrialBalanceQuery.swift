@@ -26,7 +26,7 @@ struct TrialBalanceQuery: Sendable {
   private let currency: Currency?
   private let limit: Int
   /// 32 bits of a digest of the filters.
-  private let mark: UInt32
+  private let filterDigest: UInt32
   /// The event of the first page, and the last row so far.
   private var cursor: (sequence: EventSequence, last: AccountKey)?
 
@@ -40,7 +40,7 @@ struct TrialBalanceQuery: Sendable {
     var filters = TransactionQuery()
     filters.account = prefixes.flatMap { $0 + [0] } + "\(depth ?? 0) \(currency?.code ?? "")".utf8
     (filters.fromNanoseconds, filters.toNanoseconds) = (from.start, through?.start)
-    mark = filters.filterMark
+    filterDigest = filters.filterMark
     var end = through ?? max(today, from)
     if let parts = query["cursor"]?.split(separator: UInt8(ascii: "_"), maxSplits: 2).map(
       Array.init)
@@ -48,7 +48,7 @@ struct TrialBalanceQuery: Sendable {
       guard parts.count == 3, let (sequence, given) = CursorText.position(parts[0]),
         let day = Day(text: parts[1]), let last = CursorText.accountKey(parts[2])
       else { throw .badCursor }
-      guard given == mark, day == through ?? day else { throw .otherList }
+      guard given == filterDigest, day == through ?? day else { throw .otherList }
       (cursor, end) = ((sequence, last), day)
     }
     guard from <= end else { throw .parameter("from", "from must not be after through") }
@@ -67,7 +67,9 @@ struct TrialBalanceQuery: Sendable {
     page.describe(at: sequence, by: store.state.calendar)
     (page.ledger, page.depth, page.currency) = (ledger, depth, currency?.code)
     page.prefixes = prefixes.map { String(decoding: $0, as: UTF8.self) }
-    let undone = page.closedBy == nil ? try await undone(after: sequence, store.state, index) : [:]
+    let undone =
+      page.closedBy == nil
+      ? try await correctionsSinceFirstPage(after: sequence, store.state, index) : [:]
     let key: TotalsKey = TotalsKey(
       sequence: page.closedBy?.sequence ?? page.sequence, period: period, currency: currency,
       prefixes: prefixes)
@@ -77,7 +79,7 @@ struct TrialBalanceQuery: Sendable {
     (page.rows, page.totals) = (Array(rows.prefix(limit)), totals)
     guard rows.count > limit else { return (page, nil) }
     let parts = [
-      CursorText.text(sequence, mark), period.upperBound.description,
+      CursorText.text(sequence, filterDigest), period.upperBound.description,
       CursorText.text(rows[limit - 1].key),
     ]
     return (page, parts.joined(separator: "_"))
@@ -85,7 +87,9 @@ struct TrialBalanceQuery: Sendable {
 
   /// Returns the corrections that undo the events which were indexed after the first page was read.
   /// They let any node serve the next page.
-  private func undone(after sequence: EventSequence, _ state: StoreState, _ index: BookIndex)
+  private func correctionsSinceFirstPage(
+    after sequence: EventSequence, _ state: StoreState, _ index: BookIndex
+  )
     async throws(HTTPProblem) -> [AccountKey: PeriodSums]
   {
     guard state.redated <= sequence,

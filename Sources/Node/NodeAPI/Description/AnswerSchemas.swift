@@ -47,7 +47,7 @@ extension APISchema {
   }
 
   /// What an operation asked for, with the amount that it moved.
-  private static let asked = object(
+  private static let requestedFields = object(
     "",
     [
       "type": word("", FeedFilter.typeNames + [CheckOperation.name]), "sender?": string(),
@@ -92,7 +92,7 @@ extension APISchema {
     let hidden = object(
       "A hidden leg or posting, whose accounts the client may neither read nor pay from",
       ["hidden": boolean()])
-    let operation = asked.adding(
+    let operation = requestedFields.adding(
       "An operation with its outcome, or an expiry",
       [
         "transaction_id": string(), "status": word("", ["applied", "rejected"]), "code": outcome,
@@ -144,7 +144,7 @@ extension APISchema {
       ])
     return [
       ("BriefOperation", brief), ("Operation", operation),
-      ("Member", asked.described("A leg of a group, or a posting")),
+      ("Member", requestedFields.described("A leg of a group, or a posting")),
       ("Hidden", hidden), ("Entry", entry), ("Hold", hold), ("EventPage", events),
       ("EntryPage", object("", ["entries": array(named("Entry")), "next_cursor": cursor])),
       (

@@ -105,7 +105,7 @@ final class FeedReader: Sendable {
   }
 
   /// Returns what the client asks for, with its current permissions. Throws if its key was revoked.
-  private func asked() async throws(HTTPProblem) -> FeedPage.Request {
+  private func requestedFilter() async throws(HTTPProblem) -> FeedPage.Request {
     try FeedPage.Request(
       request.query, for: try await request.admitAgain?() ?? request.party,
       isStream: request.headers.acceptsEvents)
@@ -115,7 +115,7 @@ final class FeedReader: Sendable {
   func page(at position: FeedPosition) async throws(HTTPProblem) -> FeedPage {
     // In this order, no event is newer than the permissions.
     let end = node.feed.node.publishedEnd()
-    let request = try await asked()
+    let request = try await requestedFilter()
     var page = FeedPage(request, at: position)
     guard position.next <= end.sequence else {
       return FeedPage(request, at: position, isAtEnd: true)
@@ -136,10 +136,12 @@ final class FeedReader: Sendable {
     after position: FeedPosition, isAtEnd: Bool, by deadline: ContinuousClock.Instant
   ) async throws(HTTPProblem) -> FeedPage {
     guard isAtEnd else { return try await page(at: position) }
-    let request = try await asked()
+    let request = try await requestedFilter()
     let awaited = await node.feed.wait(from: position, for: request.filter, until: deadline)
     // With its new permissions, the client may see events that the wait has skipped.
-    guard try await asked().rights == request.rights else { return try await page(at: position) }
+    guard try await requestedFilter().rights == request.rights else {
+      return try await page(at: position)
+    }
     guard awaited.hasMore else { return FeedPage(request, at: awaited.position, isAtEnd: true) }
     return try await page(at: awaited.position)
   }

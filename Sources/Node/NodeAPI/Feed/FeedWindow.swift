@@ -92,7 +92,7 @@ struct FeedWindow: Sendable {
   private(set) var events: [DecidedOperation] = []
   /// The position at the end of each batch, in ascending order. Only a batch with events has a
   /// mark.
-  private var ends: [FeedPosition] = []
+  private var batchEnds: [FeedPosition] = []
   /// The first event of the first batch.
   private var first = EventSequence.zero
   /// The last batch that was read for the window, and its last event.
@@ -109,16 +109,16 @@ struct FeedWindow: Sendable {
 
   /// Moves a reader to an event of this window, or to the one before it.
   func move(_ position: inout FeedPosition, to sequence: EventSequence) {
-    let count = partition(ends.count) { ends[$0].next <= sequence }
+    let count = partition(batchEnds.count) { batchEnds[$0].next <= sequence }
     position = FeedPosition(
-      next: sequence, watermark: count > 0 ? ends[count - 1].watermark : .zero,
+      next: sequence, watermark: count > 0 ? batchEnds[count - 1].watermark : .zero,
       mark: sequence == position.next ? position.mark : mark(of: sequence))
   }
 
   /// Returns the mark of an event, or nil if it is in none of the batches that were read.
   func mark(of sequence: EventSequence) -> UInt64? {
-    let place = partition(ends.count) { ends[$0].next < sequence }
-    return sequence >= first && place < ends.count ? ends[place].mark : nil
+    let place = partition(batchEnds.count) { batchEnds[$0].next < sequence }
+    return sequence >= first && place < batchEnds.count ? batchEnds[place].mark : nil
   }
 
   /// Reads the window that follows an event. It is empty if the log's files have nothing more.
@@ -130,7 +130,7 @@ struct FeedWindow: Sendable {
       let batches = try node.batches(after: after, through: last, byteCount: Self.byteCount)
       return (batches.map(\.header), try Self.records(of: batches, after: after))
     }
-    ends = read.0.map {
+    batchEnds = read.0.map {
       FeedPosition(
         next: $0.lastSequence, watermark: $0.closed,
         mark: $0.count > 0 ? EventPosition.mark(of: $0.hash) : nil)
@@ -140,7 +140,7 @@ struct FeedWindow: Sendable {
     let (records, cut) = read.1
     end = AppliedEnd(index: header.index, sequence: cut ?? max(header.lastSequence, after))
     guard let start = records.first?.sequence else { return }
-    events = try await Self.decide(records, in: [start...end.sequence], node, for: .longRead)
+    events = try await Self.withOutcomes(records, in: [start...end.sequence], node, for: .longRead)
   }
 
   /// A record that may be an event of the feed.
@@ -199,11 +199,11 @@ struct FeedWindow: Sendable {
     let records = try await node.readFiles(for: purpose) { reader in
       try sequences.map { Candidate.operation(try reader.operation(at: $0), isPlain: true) }
     }
-    return try await decide(records, in: sequences.map { $0...$0 }, node, for: purpose)
+    return try await withOutcomes(records, in: sequences.map { $0...$0 }, node, for: purpose)
   }
 
   /// Adds their outcomes to records, and omits repetitions and expiries without effect.
-  private static func decide(
+  private static func withOutcomes(
     _ records: [Candidate], in ranges: [ClosedRange<EventSequence>], _ node: some AccountResource,
     for purpose: ReadPurpose
   ) async throws(ReadProblem) -> [DecidedOperation] {

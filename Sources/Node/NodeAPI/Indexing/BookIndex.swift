@@ -16,7 +16,7 @@ import Synchronization
 /// or corrupted.
 package final class BookIndex: Sendable {
   /// How long a read waits for the index.
-  private static let patience = Duration.seconds(3)
+  private static let readTimeout = Duration.seconds(3)
   /// How long changes stay in memory while no read needs them.
   private static let commitInterval = Duration.seconds(30)
 
@@ -54,7 +54,7 @@ package final class BookIndex: Sendable {
     NIOThreadPool(numberOfThreads: 1), NIOThreadPool(numberOfThreads: 2)
   )
   /// Look-ups by id have their own thread, so that they never wait for a search or a report.
-  private let lookups: NIOThreadPool = NIOThreadPool(numberOfThreads: 1)
+  private let lookupPool: NIOThreadPool = NIOThreadPool(numberOfThreads: 1)
   private let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
@@ -67,7 +67,7 @@ package final class BookIndex: Sendable {
   ) {
     terms = IndexedTerms(metadataKeys: searchedKeys)
     (directory, self.node, self.logger) = (dataDirectory + "/index", node, logger)
-    for pool in [writers, readers, lookups] { pool.start() }
+    for pool in [writers, readers, lookupPool] { pool.start() }
   }
 
   private var isStopping: Bool { progress.withLock { $0.isStopping } }
@@ -97,7 +97,7 @@ package final class BookIndex: Sendable {
       }
       await ticks
     }
-    for pool in [writers, readers, lookups] { try? await pool.shutdownGracefully() }
+    for pool in [writers, readers, lookupPool] { try? await pool.shutdownGracefully() }
   }
 
   private func tick() async {
@@ -256,7 +256,7 @@ extension BookIndex {
       return nil
     }
     do {
-      return try await lookups.runIfActive { [self] in
+      return try await lookupPool.runIfActive { [self] in
         guard !isStopping, case let store = try StoreSnapshot(path),
           store.state.sequence >= lastAnnotation
         else { return nil }
@@ -274,7 +274,7 @@ extension BookIndex {
   }
 
   private func wait(for wanted: EventSequence) async throws(HTTPProblem) -> EventSequence {
-    let deadline: ContinuousClock.Instant = .now + Self.patience
+    let deadline: ContinuousClock.Instant = .now + Self.readTimeout
     while true {
       let now = progress.withLock { progress in
         // Later reads must not put off the commit that an earlier one waits for.
@@ -285,7 +285,7 @@ extension BookIndex {
       guard now.committed ?? .zero <= node.publishedEnd().sequence else { throw building(wanted) }
       if let committed = now.committed, committed >= wanted, !now.isDamaged { return wanted }
       wakings.continuation.yield()
-      let pause: Duration = max(.milliseconds(1), (Self.patience - (deadline - .now)) / 8)
+      let pause: Duration = max(.milliseconds(1), (Self.readTimeout - (deadline - .now)) / 8)
       guard .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
         throw building(wanted)
       }

@@ -6,7 +6,7 @@ import Synchronization
 /// its first event. Membership changes and keys, and a restore, leave it as it is.
 final class LedgerIdentity: Sendable {
   /// How long requests wait for the first read. The first segment may be in an archive.
-  private static let patience = Duration.seconds(1)
+  private static let firstReadTimeout = Duration.seconds(1)
   /// The delay before a failed read is retried.
   private static let retryInterval = Duration.seconds(60)
 
@@ -27,7 +27,7 @@ final class LedgerIdentity: Sendable {
       return (asked, exchange(&state.firstAsked, with: asked) == nil)
     }
     if isFirst { Task.detached { await self.read() } }
-    while state.withLock({ $0.text == nil }), .now < asked + Self.patience,
+    while state.withLock({ $0.text == nil }), .now < asked + Self.firstReadTimeout,
       (try? await Task.sleep(for: .milliseconds(1))) != nil
     {}
     return knownText

@@ -31,7 +31,7 @@ final class ReadBudget: Sendable {
   /// The memory that is reserved for a page.
   static let pageByteCount: Int = 8 << 20
   /// A read that has waited so long for a turn is refused.
-  private static let patience: Duration = .seconds(30)
+  private static let queueTimeout: Duration = .seconds(30)
 
   private struct Waiter {
     let id: Int
@@ -88,7 +88,7 @@ final class ReadBudget: Sendable {
       if uses[place].waiters.isEmpty, uses[place].take(byteCount, in: lane) { return (true, nil) }
       guard uses[place].waiters.count < lane.limits.waitingCount else { return (false, nil) }
       uses[place].lastID += 1
-      let timer: Task<Void, Never> = Task { try? await Task.sleep(for: Self.patience) }
+      let timer: Task<Void, Never> = Task { try? await Task.sleep(for: Self.queueTimeout) }
       uses[place].waiters.append(Waiter(id: uses[place].lastID, byteCount: byteCount, timer: timer))
       return (false, uses[place].waiters.last)
     }

@@ -48,7 +48,7 @@ package enum ReadPurpose: Sendable {
 package struct OperationReader {
   /// Reads records that include an event's, or nil if the log does not have it.
   private let read: (EventSequence) throws -> BatchPart?
-  private var last: BatchPart?
+  private var lastBlock: BatchPart?
   /// The most recently read operation. It is cached because a group can have thousands of entries
   /// that all need it.
   private var result: (logged: DecidedOperation, moment: PaymentMoment)?
@@ -66,9 +66,11 @@ package struct OperationReader {
     at sequence: EventSequence
   ) throws -> (logged: DecidedOperation, moment: PaymentMoment) {
     if let result, result.logged.sequence == sequence { return result }
-    if last?.events.contains(sequence) != true { last = try read(sequence) }
-    guard let last else { throw LogError.failed }
-    let (header, bytes) = (last.header, Array(last.records[last.range(of: sequence)]))
+    if lastBlock?.events.contains(sequence) != true { lastBlock = try read(sequence) }
+    guard let lastBlock else { throw LogError.failed }
+    let (header, bytes) = (
+      lastBlock.header, Array(lastBlock.records[lastBlock.range(of: sequence)])
+    )
     let record = try Record(firstOf: bytes.span.bytes)
     let (operation, stamp): (ClientOperation, Stamp)
     var expired: StepID?

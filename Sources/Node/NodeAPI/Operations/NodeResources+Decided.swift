@@ -35,7 +35,7 @@ extension NodeResources {
     async throws(HTTPProblem) -> OperationRows
   {
     let order = logged.indices.sorted { logged[$0].sequence < logged[$1].sequence }
-    let moves = try await moves(
+    let moves = try await postingAccounts(
       of: logged, applied: order.filter { logged[$0].outcome == .applied }, for: purpose)
     var request: OperationRows.Request = OperationRows.Request()
     for position in order {
@@ -52,7 +52,7 @@ extension NodeResources {
 
   /// Returns the accounts of the steps of each operation. `applied` is the places of those that
   /// have any, in the order of the log.
-  private func moves(
+  private func postingAccounts(
     of logged: [DecidedOperation], applied: [Int], for purpose: ReadPurpose
   ) async throws(HTTPProblem) -> [[PostingAccounts]] {
     var moves = [[PostingAccounts]](repeating: [], count: logged.count)

@@ -13,7 +13,7 @@ struct SingleOperationRequest {
   /// Whether the path can say everything, so that the body may be empty.
   private let mayBeEmpty: Bool
   /// The fields from outside the body, each with its source for error messages.
-  private var given: [(name: String, text: [UInt8], source: String)]
+  private var fieldsOutsideBody: [(name: String, text: [UInt8], source: String)]
 
   /// Reads a request whose path supplies the field `variable`.
   init(
@@ -23,10 +23,10 @@ struct SingleOperationRequest {
     (self.request, self.node) = (request, node)
     (isPayment, isDry) = (type.kind == PaymentOperation.kind, try request.query.isDryRun)
     mayBeEmpty = variable == "hold" || variable == "payment"
-    given = [("type", Array(type.name.utf8), "the route")]
-    if let variable { given.append((variable, Array(request.name.utf8), "the path")) }
+    fieldsOutsideBody = [("type", Array(type.name.utf8), "the route")]
+    if let variable { fieldsOutsideBody.append((variable, Array(request.name.utf8), "the path")) }
     if let id = try request.idempotencyKey.id() {
-      given.append(("transaction_id", id, "the header Idempotency-Key"))
+      fieldsOutsideBody.append(("transaction_id", id, "the header Idempotency-Key"))
     }
   }
 
@@ -49,7 +49,9 @@ struct SingleOperationRequest {
         let parsed: ParsedOperation = try parse(rules)
         return parsed.hasOwnID ? nil : (parsed.operation, [])
       }
-      if let derived { complete.given.append(("transaction_id", derived.id.bytes, "the contents")) }
+      if let derived {
+        complete.fieldsOutsideBody.append(("transaction_id", derived.id.bytes, "the contents"))
+      }
     }
     let parsed: ParsedOperation = try await node.parsing { rules throws(HTTPProblem) in
       try complete.parse(rules)
@@ -69,7 +71,7 @@ struct SingleOperationRequest {
     func read(_ body: borrowing RawSpan) throws(HTTPProblem) -> ParsedOperation {
       try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
         fields throws(OperationError) in
-        for (name, text, source) in given { try fields.add(name, text, from: source) }
+        for (name, text, source) in fieldsOutsideBody { try fields.add(name, text, from: source) }
       }
     }
     return try request.read { body throws(HTTPProblem) in

@@ -48,7 +48,7 @@ struct AccountSearch: Sendable {
     func written(_ found: (Page, [Metadata])) -> PageText { { text(found.0, found.1) } }
     guard pairs.isEmpty else {
       return try await node.indexedPage { store async throws(HTTPProblem) in
-        written(try await labelled(node, store))
+        written(try await findByMetadata(node, store))
       }
     }
     return try await node.page { () async throws(HTTPProblem) in written(try await named(node)) }
@@ -64,7 +64,8 @@ struct AccountSearch: Sendable {
 
   /// Finds accounts by metadata. The index lists every account that ever had a pair, so their
   /// current metadata is checked.
-  private func labelled(_ node: NodeResources, _ store: StoreSnapshot) async throws(HTTPProblem)
+  private func findByMetadata(_ node: NodeResources, _ store: StoreSnapshot)
+    async throws(HTTPProblem)
     -> (Page, [Metadata])
   {
     var (page, shown) = (Page([], nil), [Metadata]())

@@ -84,7 +84,7 @@ private struct OperationSearch: Sendable {
     while !rest.isEmpty {
       let count = min(candidateCount + query.limit + 1 - found.count, Self.roundCount)
       let (candidates, left) = try await self.candidates(among: rest, countMax: count)
-      let passing = try await confirmed(candidates)
+      let passing = try await visibleMatches(candidates)
       for event in query.isAscending ? passing : passing.reversed() {
         guard found.count < query.limit, stepCount < Self.stepCountMax else {
           return (found, found.last?.sequence)
@@ -120,7 +120,7 @@ private struct OperationSearch: Sendable {
     -> ([DecidedOperation], rest: Range<UInt64>)
   {
     let index = try node.index
-    guard index.terms.isOn else { return try await scanned(among: events, index) }
+    guard index.terms.isOn else { return try await scanForCandidates(among: events, index) }
     let clauses = query.filter.clauses.filter { $0.allSatisfy(index.terms.has) }
     let (sequences, rest) = try await index.read(store) {
       var rest = events
@@ -138,7 +138,8 @@ private struct OperationSearch: Sendable {
   }
 
   /// Finds the next candidates by scanning the log, without the index.
-  private func scanned(among events: Range<UInt64>, _ index: BookIndex) async throws(HTTPProblem)
+  private func scanForCandidates(among events: Range<UInt64>, _ index: BookIndex)
+    async throws(HTTPProblem)
     -> ([DecidedOperation], rest: Range<UInt64>)
   {
     let count = 4 * Self.roundCount
@@ -156,7 +157,7 @@ private struct OperationSearch: Sendable {
   }
 
   /// Returns the candidates that the reader may read, and whose visible parts match the query.
-  private func confirmed(_ candidates: [DecidedOperation]) async throws(HTTPProblem)
+  private func visibleMatches(_ candidates: [DecidedOperation]) async throws(HTTPProblem)
     -> [DecidedOperation]
   {
     let readable = candidates.filter { query.filter.includes($0.time) && party.covers($0) }

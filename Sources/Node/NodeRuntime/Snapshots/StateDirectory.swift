@@ -41,7 +41,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
   }
 
   /// Calls `body` with the file of a snapshot and with what its header states.
-  private func reading<Value: ~Copyable>(
+  private func withSnapshotFile<Value: ~Copyable>(
     _ id: SnapshotID, _ body: (FileSystem.File, ClusterID, EventSequence) throws -> Value
   ) throws -> Value {
     let file: FileSystem.File = try files.open("\(path)/snapshots/\(id)", .read)
@@ -54,7 +54,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
   }
 
   private func load(_ id: SnapshotID) throws -> LoadedSnapshot {
-    try reading(id) { file, cluster, _ in
+    try withSnapshotFile(id) { file, cluster, _ in
       try SnapshotReader(file, clusterID: cluster, id: id).read()
     }
   }
@@ -65,7 +65,7 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
     -> Contents
   {
     func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
-    return try reading(id) { file, cluster, last in
+    return try withSnapshotFile(id) { file, cluster, last in
       let (ids, results) = (derived(.ids), derived(.results))
       let held: [(String, FileSystem.File)] =
         try [(id.fileName, file)]

@@ -15,7 +15,7 @@ struct KernelError {
   private static let unwrittenMicroseconds = 16_000_000
 
   /// The fields when they were first seen after the daemon's last update, and the monotonic time.
-  private var first: (maxerror: Int, esterror: Int, nanoseconds: Int64)?
+  private var firstSeen: (maxerror: Int, esterror: Int, nanoseconds: Int64)?
 
   /// Returns the bound for a state of the kernel at a monotonic time, or nil if the state gives
   /// none.
@@ -23,10 +23,10 @@ struct KernelError {
     guard state.status & STA_UNSYNC == 0, (0..<Self.unwrittenMicroseconds).contains(state.maxerror),
       !Self.isUnfounded(state)
     else {
-      first = nil
+      firstSeen = nil
       return nil
     }
-    var known = first ?? (state.maxerror, state.esterror, now)
+    var known = firstSeen ?? (state.maxerror, state.esterror, now)
     let seconds = Int((now - known.nanoseconds) / 1_000_000_000)
     let steps = (state.maxerror - known.maxerror).quotientAndRemainder(
       dividingBy: Self.kernelGrowthMicroseconds)
@@ -34,7 +34,7 @@ struct KernelError {
     {
       known = (state.maxerror, state.esterror, now)
     }
-    first = known
+    firstSeen = known
     let growth = (now - known.nanoseconds) / 1_000_000 * Self.growthPartsPerMillion
     let slew = Int64(clamping: state.offset.magnitude) * (state.status & STA_NANO == 0 ? 1000 : 1)
     return min(Int64(known.maxerror) * 1000 + growth, Int64(state.maxerror) * 1000) + slew

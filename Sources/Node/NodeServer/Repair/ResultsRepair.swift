@@ -22,7 +22,7 @@ final class ResultsRepair: ResultsRestorer {
   private static let partCountMax: UInt32 = 1 << 14
   /// The time after which the peers are asked again, a failed replay begins again, and an idle one
   /// ends.
-  private static let pause = Duration.seconds(10)
+  private static let retryInterval = Duration.seconds(10)
 
   private let files: DerivedFileDirectory<PosixFileSystem>
   private let reader: LogReader<PosixFileSystem>
@@ -120,7 +120,7 @@ final class ResultsRepair: ResultsRestorer {
       for (lost, _) in due where !Task.isCancelled { await fetch(lost) }
       if isBusy {
         await advanceReplay()
-        idleEnd = .now + Self.pause
+        idleEnd = .now + Self.retryInterval
       } else if .now < idleEnd {
         try? await Task.sleep(for: .milliseconds(10))
       } else {
@@ -164,7 +164,7 @@ final class ResultsRepair: ResultsRestorer {
       if case ResultsReplay<PosixFileSystem>.Failure.log(let damage) = error { met(damage) }
       replay.withLock { $0 = nil }
       logger.error("a replay could not restore results", metadata: ["reason": "\(error)"])
-      try? await Task.sleep(for: Self.pause)
+      try? await Task.sleep(for: Self.retryInterval)
     }
   }
 
@@ -212,8 +212,10 @@ final class ResultsRepair: ResultsRestorer {
     }
     state.withLock { state in
       // With many lost files, the replay must not starve.
-      let pause = Self.pause * (1 + state.lost.count / 16)
-      if state.peers.isSubset(of: peers) { state.lost[lost.events.lowerBound]?.due = .now + pause }
+      let retryInterval = Self.retryInterval * (1 + state.lost.count / 16)
+      if state.peers.isSubset(of: peers) {
+        state.lost[lost.events.lowerBound]?.due = .now + retryInterval
+      }
     }
   }
 
@@ -222,7 +224,7 @@ final class ResultsRepair: ResultsRestorer {
     let file = try await pools.own.runBelowPayments { [files] in try files.create(lost.events) }
     for number in 0..<Self.partCountMax {
       let part = ResultsPart(of: lost.events, number: number)
-      let bytes = await ask(peer, for: part)
+      let bytes = await fetchPart(peer, for: part)
       try await pools.own.runBelowPayments {
         try bytes.withUnsafeBytes { try file.write($0, at: part.offset) }
       }
@@ -236,7 +238,7 @@ final class ResultsRepair: ResultsRestorer {
   }
 
   /// Returns the bytes of a part, or none if the peer does not respond in time.
-  private func ask(_ peer: NodeID, for part: ResultsPart) async -> [UInt8] {
+  private func fetchPart(_ peer: NodeID, for part: ResultsPart) async -> [UInt8] {
     guard !Task.isCancelled else { return [] }
     let answer = transport.loop.makePromise(of: [UInt8].self)
     let timer = transport.loop.scheduleTask(in: Self.answerLimit) { answer.succeed([]) }

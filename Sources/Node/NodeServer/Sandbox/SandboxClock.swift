@@ -7,7 +7,7 @@ package final class SandboxClock: Sendable {
   private let offset: Atomic<Int64> = Atomic(0)
   /// Held during a move. A reader that saw the new offset with the old clock discipline would take
   /// the move for an error of the host's clock.
-  private let moving: Mutex<Void> = Mutex(())
+  private let moveLock: Mutex<Void> = Mutex(())
 
   /// Starts at `time`, in nanoseconds since 1970, or else at the real time.
   init(startingAt time: Int64?) {
@@ -21,13 +21,13 @@ package final class SandboxClock: Sendable {
   /// Moves the clock forward. `publish` must publish a clock discipline for the new time.
   func advance(by nanoseconds: Int64, publish: () -> Void) {
     precondition(nanoseconds >= 0)
-    moving.withLock { _ in
+    moveLock.withLock { _ in
       offset.add(nanoseconds, ordering: .relaxed)
       publish()
     }
   }
 
   func betweenMoves<Value: Sendable>(_ read: () -> Value) -> Value {
-    moving.withLock { _ in read() }
+    moveLock.withLock { _ in read() }
   }
 }

@@ -2,7 +2,7 @@
 package struct SettingsEnvironment: Sendable {
   private static let prefix = "SYNCPAY_"
   /// Variables of the commands and of the build scripts, which a node may inherit.
-  private static let others: Set<Substring> = [
+  private static let unrelatedVariables: Set<Substring> = [
     "API_KEY", "CA", "CERT", "KEY", "NODES", "FRONTEND", "SOURCES",
   ]
 
@@ -18,7 +18,7 @@ package struct SettingsEnvironment: Sendable {
     }
     for (name, value) in variables.sorted(by: <) where name.hasPrefix(Self.prefix) {
       guard !value.allSatisfy(\.isWhitespace), !Self.isOfKubernetes(name, value),
-        !Self.others.contains(name.dropFirst(Self.prefix.count))
+        !Self.unrelatedVariables.contains(name.dropFirst(Self.prefix.count))
       else { continue }
       guard !names.contains(name) else {
         settings[name] = value

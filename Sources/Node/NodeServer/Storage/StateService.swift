@@ -48,7 +48,7 @@ final class StateService: Sendable {
   private let offers: Mutex<[SnapshotID: Offer]> = Mutex([:])
   /// The files of the last list with the times of their last changes, so that each is hashed once.
   /// Locked while a list is made.
-  private let hashed: Mutex<[String: (file: StateList.File, seconds: Int?)]> = Mutex([:])
+  private let hashedFiles: Mutex<[String: (file: StateList.File, seconds: Int?)]> = Mutex([:])
 
   /// The files that were sent since the last list. They are checked again for the next one, because
   /// the backup may have found that they no longer match their hashes.
@@ -124,7 +124,7 @@ final class StateService: Sendable {
   private func hash(_ contents: StateDirectory<PosixFileSystem>.Contents, _ check: DerivedFileCheck)
     throws -> [StateList.File]
   {
-    try hashed.withLock { known in
+    try hashedFiles.withLock { known in
       let sent: Set<String> = sentNames.withLock { exchange(&$0, with: []) }
       let names: Set<String> = Set(contents.names).subtracting(sent)
       known = known.filter { names.contains($0.key) }

@@ -33,7 +33,7 @@ struct WitnessExchange: Sendable {
 
   let address: WitnessAddress
   /// The size that the witness is believed to know.
-  private var size: UInt64 = 0
+  private var believedSize: UInt64 = 0
   /// Whether the witness gets the first three lines only.
   private var isPlain = false
 
@@ -49,21 +49,22 @@ struct WitnessExchange: Sendable {
     let maySignPlain = (try? OutcomeTreeHead(among: checkpoint.otherLines)) != nil
     var hasTriedBoth = !maySignPlain
     for _ in 0..<Self.requestCountMax {
-      if size > newSize { size = 0 }
-      guard let path = try? await evidence.consistency(from: size, to: newSize) else {
+      if believedSize > newSize { believedSize = 0 }
+      guard let path = try? await evidence.consistency(from: believedSize, to: newSize) else {
         throw Failure(result: .refused, reason: "this node cannot read its log for a proof")
       }
       let sent = isPlain ? evidence.keys.plainForm(of: note) : note
       let answer = try await post(
-        ConsistencyFile(oldSize: size, path: path, checkpoint: sent), http)
+        ConsistencyFile(oldSize: believedSize, path: path, checkpoint: sent), http)
       switch answer.status {
       case 200:
-        size = newSize
+        believedSize = newSize
         return try cosigned(note, sent: sent, answer: answer.text)
       case 409:
-        guard let known = DecimalLine.number(answer.text.prefix { $0 != "\n" }), known != size
+        guard let known = DecimalLine.number(answer.text.prefix { $0 != "\n" }),
+          known != believedSize
         else { throw Self.inconsistent }
-        size = known
+        believedSize = known
         if known > newSize {
           throw Failure(
             result: .ahead,
