@@ -30,6 +30,22 @@ import Testing
     #expect(places[7] == nil && places[512] == all[512])
   }
 
+  @Test(arguments: [0, 7, 19], [0, 1, 2])
+  func `a search notices a missing or repeated batch`(number: Int, copyCount: Int) throws {
+    var cluster = TestCluster(nodeCount: 1, clocks: TestCluster.plainClocks)
+    try cluster.build(batchCount: 30, eventsPerBatch: 1, segmentBatchCount: 20)
+    try cluster.writeAll()
+    let (path, batch) = (cluster.segment(1, first: 1), cluster.batches[number].bytes)
+    let bytes = try fileBytes(path).replacing(
+      batch, with: repeatElement(batch, count: copyCount).joined())
+    let file = try PosixFileSystem().open(path, .update)
+    try file.truncate(to: 0)
+    try file.write(bytes.span.bytes, at: 0)
+    var lookup = try #require(try SegmentLookup(SegmentID(LogIndex(1)), file))
+    let isRead = (try? lookup.visit(EventSequence(1)...EventSequence(99)) { _ in true }) != nil
+    #expect(isRead == (copyCount == 1))
+  }
+
   @Test func `proofs take the tiles that are not in memory from the footers`() throws {
     let signed = try SignedCluster(batches: 60, events: 100)
     let files = ByteCountingFiles(PosixFileSystem())

@@ -75,6 +75,7 @@ package struct SegmentLookup<File: LogFile>: Sendable {
     guard place > 0 else { return }
     var window = ReadWindow(file: file, end: end, stepByteCount: Self.stepByteCount)
     var (offset, index) = (sparseIndex[place - 1].offset, sparseIndex[place - 1].index)
+    var previousHash: Digest256?
     while offset < end {
       let header: BatchHeader
       let head = try window.load(offset, count: BatchHeader.byteCount)
@@ -82,6 +83,13 @@ package struct SegmentLookup<File: LogFile>: Sendable {
         header = try BatchHeader.decode(at: head.lowerBound, in: window.bytes.span.bytes)
       } catch {
         throw damaged(offset, index, error)
+      }
+      guard header.index == index else {
+        throw IndexInFile.damaged(
+          id, at: offset, index: index, .outOfOrder(expected: index, found: header.index))
+      }
+      guard header.previousHash == previousHash ?? header.previousHash else {
+        throw IndexInFile.damaged(id, at: offset, index: index, .brokenChain)
       }
       guard header.firstSequence <= range.upperBound else { return }
       if header.count > 0, header.lastSequence >= range.lowerBound {
@@ -93,7 +101,10 @@ package struct SegmentLookup<File: LogFile>: Sendable {
         guard try visit(batch) else { return }
       }
       offset += UInt64(header.batchByteCount)
-      index = index.next
+      (index, previousHash) = (index.next, header.hash)
+    }
+    guard index == found.footer.totals.lastIndex.next else {
+      throw IndexInFile.damaged(id, at: end, index: index, .footerMismatch)
     }
   }
 
