@@ -362,7 +362,7 @@ private let good = #"{"amount":150.75,"sender":"alice","receiver":"bob"}"#
           let connection = try #require(RawConnection(port: port))
           connection.send(request("GET", "/ping"))
           _ = connection.answer()
-          connection.send("HEAD /ping HTTP/1.1\r\nno colon\r\n\r\n")
+          connection.send("\r\nHEAD /ping HTTP/1.1\r\nno colon\r\n\r\n")
           return connection.answer(hasBody: waitsForBody)?.status
         }
       }

@@ -372,7 +372,7 @@ extension RequestHandler {
     guard context != nil else { return }
     leaveLimit()
     hasResponded = true
-    var isHead = writer.isHeadRequest == true
+    var isHead = writer.isHeadRequest
     // HTTP/1.0 has no chunks: there the end of the connection ends a stream (RFC 9112 §6.3).
     let isOldVersion = exchange?.facts.isOldVersion == true
     closes = closes || answer.closes || isOldVersion && answer.stream != nil

@@ -15,19 +15,24 @@ final class ResponseWriter: ChannelDuplexHandler {
   /// The maximum length of a piece of a body. TLS keeps a buffer as long as the longest piece for
   /// as long as the connection is open. With a header, the piece still fits into 64 KiB.
   static let pieceByteCountMax: Int = 63 << 10
+  private static let headStart: [UInt8] = Array("HEAD /".utf8)
 
   private var context: ChannelHandlerContext?
   /// A header that waits for the first piece of its body.
   private var head: ByteBuffer?
   private var isChunked: Bool = false
-  /// Whether the bytes since the last response begin with the method HEAD, or nil if none have
-  /// arrived. The parser does not report the method of a request that it refuses.
-  private(set) var isHeadRequest: Bool?
+  /// The first bytes that arrived after the last response, without line breaks.
+  private var requestStart: [UInt8] = []
+
+  /// Whether the next response is for a HEAD request, as far as its first bytes show. The parser
+  /// does not report the method of a request that it refuses. A pipelined one is not recognized.
+  var isHeadRequest: Bool { requestStart == Self.headStart }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    if isHeadRequest == nil {
-      isHeadRequest = unwrapInboundIn(data).withUnsafeReadableBytes {
-        $0.starts(with: "HEAD ".utf8)
+    unwrapInboundIn(data).withUnsafeReadableBytes { bytes in
+      for byte in bytes {
+        guard requestStart.count < Self.headStart.count else { break }
+        if byte != 0x0d, byte != 0x0a { requestStart.append(byte) }
       }
     }
     context.fireChannelRead(data)
@@ -71,7 +76,8 @@ final class ResponseWriter: ChannelDuplexHandler {
     add("Connection", connection)
     if isChunked { add("Transfer-Encoding", "chunked") }
     head.writeStaticString("\r\n")
-    (self.head, self.isChunked, isHeadRequest) = (head, isChunked, nil)
+    (self.head, self.isChunked) = (head, isChunked)
+    requestStart.removeAll(keepingCapacity: true)
   }
 
   /// Writes a piece of the body.
