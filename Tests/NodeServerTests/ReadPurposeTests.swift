@@ -1,5 +1,6 @@
 import Books
 import Bytes
+import Ledger
 import LedgerRecords
 import Synchronization
 import Testing
@@ -11,6 +12,21 @@ import Testing
     let text = Array(#"{"type":"refund","payment":"order-\#(number)"}"#.utf8)
     return try ClientOperation(OperationFields(json: text.span.bytes), rules: PaymentRules()) {
       TransactionID(high: 1, low: UInt64(number))
+    }
+  }
+
+  @Test func `a record whose accounts differ from those in the ledger is refused`() throws {
+    let text = Array(#"{"type":"payment","sender":"a","receiver":"b","amount":"1"}"#.utf8)
+    let payment = try ClientOperation(OperationFields(json: text.span.bytes), rules: PaymentRules())
+    {
+      TransactionID(high: 1, low: 1)
+    }
+    var request = OperationRows.Request()
+    request.add(applied: EventSequence(1), [])
+    let rows = LedgerState(seed: 1).rows(request, withArchive: false)
+    #expect(throws: DerivedFileProblem.damaged) {
+      try rows.completing([DecidedOperation(payment, sequence: EventSequence(1), outcome: .applied)]
+      )
     }
   }
 

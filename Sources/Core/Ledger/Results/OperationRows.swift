@@ -33,7 +33,8 @@ package struct OperationRows: Sendable {
     }
   }
 
-  fileprivate let postings: [EventSequence: [PostingAccounts]]
+  /// The accounts of each applied operation, by its event.
+  package let postings: [EventSequence: [PostingAccounts]]
   fileprivate var histories: [AccountKey: AccountHistory]
   package var rejections: RejectionHistory?
   /// The facts of all steps, if they were requested.

@@ -58,13 +58,10 @@ extension NodeResources {
     var moves = [[PostingAccounts]](repeating: [], count: logged.count)
     var unnamed: [Int] = []
     for place in applied {
-      let operation = logged[place].operation
-      guard operation.content.references.isEmpty else {
+      if let stated = logged[place].operation.statedPostings {
+        moves[place] = stated
+      } else {
         unnamed.append(place)
-        continue
-      }
-      moves[place] = operation.members.map(\.accounts).filter { $0.count == 2 }.map {
-        ($0[0], $0[1])
       }
     }
     do throws(ReadProblem) {
@@ -99,9 +96,22 @@ extension OperationRows {
       if let brief = all[position].rejection {
         all[position].outcome = .rejected(try rows.rejections?.rejection(at: sequence) ?? brief)
       } else {
+        if let stated = all[position].operation.statedPostings,
+          !stated.elementsEqual(postings[sequence] ?? [], by: { $0 == $1 })
+        {
+          throw DerivedFileProblem.damaged
+        }
         all[position].entries = try rows.entries(of: sequence)
       }
     }
     return all
+  }
+}
+
+extension ClientOperation {
+  /// The accounts of the operation's postings, or nil if they depend on other operations.
+  var statedPostings: [PostingAccounts]? {
+    guard content.references.isEmpty else { return nil }
+    return members.map(\.accounts).filter { $0.count == 2 }.map { ($0[0], $0[1]) }
   }
 }
