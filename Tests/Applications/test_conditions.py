@@ -161,7 +161,8 @@ def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start, tmp_path):
         said = failure(command, "--from=bank", "--to=walets/c1", "--amount=5", "--currency=EUR")
         assert "the receiver walets/c1 does not" in said and "nearest name is 'wallets/c1'" in said
     said = failure("group", "--pay=bank,wallet/c1,1", "--pay=wallet/c1,bank,7", "--currency=EUR")
-    assert "at leg 1 (counted from 0): the sender wallet/c1 would fall below its floor" in said
+    reason = "the sender wallet/c1 would fall below its floor"
+    assert f"was rejected at leg 1 (counted from 0): {reason}" in said
     assert "was refused: Sender and" in failure("pay", "--from=a", "--to=a", "--amount=5")
 
 

@@ -93,7 +93,7 @@ struct StatementCommand: ParsableCommand {
 }
 
 extension AgreedLog {
-  /// Tells the user if a report ends before the last batches of the log.
+  /// Prints a note if a report ends before the last batches of the log.
   func noteOmittedBatches() {
     guard tailCount > 0 else { return }
     Terminal.complain("note: batches that may not be committed are omitted (\(tailCount)).")

@@ -13,7 +13,7 @@ package struct AdjacentHeaders {
 
   /// The offset of the next header.
   private var nextOffset: Int = 0
-  /// The number of headers from `next` on whose checks are right.
+  /// The number of headers from `nextOffset` on whose checks are right.
   private var checkedCount: Int = 0
   private var messages: HeaderMessages = HeaderMessages()
 

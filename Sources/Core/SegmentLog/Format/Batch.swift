@@ -191,20 +191,20 @@ package struct BatchOpener: ~Copyable {
   package mutating func openSmall(
     _ ranges: [Range<Int>], of frame: borrowing RawSpan, recordsByteCountMax: Int
   ) -> [Batch] {
-    var (joined, count, room): ([UInt8], Int, Int) = ([], 0, recordsByteCountMax)
+    var (joined, room): ([UInt8], Int) = ([], recordsByteCountMax)
     for range in ranges {
       guard let stated = BatchHeader.decodeUnchecked(at: 0, in: frame.extracting(range)),
         stated.batchByteCount == range.count, stated.count < BatchesAhead.eventCountMin,
         stated.recordsByteCount <= room
       else { break }
       frame.extracting(range).withUnsafeBytes { joined.append(contentsOf: $0) }
-      (count, room) = (count + 1, room - stated.recordsByteCount)
+      room -= stated.recordsByteCount
     }
     // The group recognizes batches by their addresses, so it must not outlive their bytes.
     var group: BatchesAhead = BatchesAhead(countMax: [Digest256Hasher].countMax)
     var (headers, offset): (AdjacentHeaders, Int) = (AdjacentHeaders(), 0)
     var batches: [Batch] = []
-    while batches.count < count,
+    while offset < joined.count,
       let header = try? headers.decode(at: offset, in: joined.span.bytes),
       let opened = group.take(
         header, from: joined.span.bytes.extracting(droppingFirst: offset), &decompressor,
