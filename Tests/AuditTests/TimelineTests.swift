@@ -109,7 +109,7 @@ func `the timeline is the log sorted by the requested order`(seed: UInt64) throw
   let first = cluster.payments[0]
   #expect(transcript.text.contains("\(first.sender) → \(first.receiver)"))
   #expect(transcript.events[7].hasPrefix("6 events, "))
-  #expect(transcript.events[8].hasPrefix("Bounds are relative to cluster time"))
+  #expect(transcript.events[8].hasPrefix("Error bounds are relative to cluster time"))
 }
 
 @Test func `a timeline says that it stopped at the limit, and what it does not show`() throws {

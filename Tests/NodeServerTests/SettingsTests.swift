@@ -53,10 +53,10 @@ import Testing
     (#"{"http": {"port": {"a": 1}}}"#, "1:19: http.port must be a whole number, not an object"),
     (#"{"http": 5001}"#, "1:2: there is no setting http"),
     (#"{"cluster": {"join": 1}}"#, "1:22: cluster.join must be true or false, not a number"),
-    (#"{"cluster": {"members": ["a", 1]}}"#, "1:31: cluster.members must be a list of texts"),
+    (#"{"cluster": {"members": ["a", 1]}}"#, "1:31: cluster.members must be a list of strings"),
     (
       #"{"cluster": {"members": "1=a:1"}}"#,
-      "1:25: cluster.members must be a list of texts, not a string"
+      "1:25: cluster.members must be a list of strings, not a string"
     ),
     ("{\"http\": {\"port\": 1,\n \"port\": 2}}", "2:2: http.port is specified twice"),
     (#"{"http": {}, "http": {}}"#, "1:14: http is specified twice"),

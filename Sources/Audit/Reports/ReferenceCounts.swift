@@ -17,12 +17,12 @@ package struct ReferenceCounts: Hashable, Sendable {
     let total = counts.reduce(0, +)
     guard total > 0 else { return nil }
     if let only = ClockReference.allCases.first(where: { self[$0] == total }) {
-      return "Bounds are relative to \(only.explanation)."
+      return "Error bounds are relative to \(only.explanation)."
     }
     let parts = ClockReference.allCases.filter { self[$0] > 0 }.map {
       "\(ReportText.count(self[$0], "event")): \($0.explanation)"
     }
-    return "Bounds are relative to different references. \(parts.joined(separator: "; "))."
+    return "Error bounds are relative to different references. \(parts.joined(separator: "; "))."
   }
 }
 

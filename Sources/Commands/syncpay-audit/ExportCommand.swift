@@ -64,7 +64,7 @@ struct ExportCommand: ParsableCommand {
   )
   var signs: Signs = .ledger
 
-  @Flag(help: "In CSV, add the column force.")
+  @Flag(help: "In CSV, add a 'force' column.")
   var forceColumn: Bool = false
 
   @Flag(help: "In CSV, add force and every column that a later version adds.")

@@ -133,7 +133,7 @@ struct CheckpointsCommand: ParsableCommand {
   @Option(help: ArgumentHelp("A further checkpoint; repeatable.", valueName: "file"))
   var checkpoint: [String] = []
 
-  @Option(help: ArgumentHelp("Signed changes of members; repeatable.", valueName: "file"))
+  @Option(help: ArgumentHelp("Signed membership changes; repeatable.", valueName: "file"))
   var succession: [String] = []
 
   func run() throws {

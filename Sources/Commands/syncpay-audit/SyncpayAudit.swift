@@ -70,7 +70,7 @@ struct LogArguments: ParsableArguments {
 
 /// How a report is written.
 struct TextOptions: ParsableArguments {
-  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape cells that begin with = + - or @.")
   var rawText = false
 
   /// A writer for standard output.

@@ -48,7 +48,7 @@ struct VerifyCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Signed changes of members since the policy: a file (GET /v1/succession), a node's data"
+      "Signed membership changes since the policy: a file (GET /v1/succession), a node's data"
         + " directory or a backup. Repeatable.", valueName: "file"))
   var succession: [String] = []
 

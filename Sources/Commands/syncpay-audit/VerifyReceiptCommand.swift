@@ -55,7 +55,7 @@ struct ProofOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Signed changes of members since the policy: a file (GET /v1/succession), a node's data"
+      "Signed membership changes since the policy: a file (GET /v1/succession), a node's data"
         + " directory or a backup. Repeatable.", valueName: "file"))
   var succession: [String] = []
 

@@ -38,7 +38,7 @@ package struct Statement: Sendable {
   /// The time at which the log ends, if that is before the period does. The closing figures may
   /// then still change.
   package private(set) var logEnd: Int64?
-  /// Whether an entry at or after the period's end was taken.
+  /// Whether an entry at or after the period's end has been read.
   package private(set) var isOver = false
 
   /// Whether the statement by dates would differ because of value dates: an entry of the period

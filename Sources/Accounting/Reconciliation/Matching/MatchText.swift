@@ -102,7 +102,7 @@ struct KeyTable {
   }
 
   /// Returns the keys that occur in a text as runs of whole words. A key inside a longer one is
-  /// ignored, unless the longer one may include an unrelated number.
+  /// ignored, unless the longer one only continues its number: "order 12 34" has "order 12" too.
   func keys(in text: MatchText) -> [Int] {
     var (found, reach) = ([Int](), 0)
     for (first, start) in text.bounds.dropLast().enumerated() where mayBegin(text.bytes[start...]) {

@@ -151,8 +151,9 @@ struct Matcher {
     carried = carried.map { entries.reduce($0) { $0 + ledger[$1].amount } }
   }
 
-  /// The earlier entries that are linked although the bank's opening balance includes them. The
-  /// bank then has a second payment with their reference.
+  /// The ledger entries from before the period that are linked to a bank entry, although the bank's
+  /// opening balance already includes them. That bank entry must then be a second payment with the
+  /// same reference.
   var linkedTwice: [Int] {
     guard let carried, carried != 0 else { return [] }
     let earlier: [Int] = ledger.indices.filter { ledger[$0].date < days.lowerBound }

@@ -15,8 +15,8 @@ struct Withholding {
   /// A reason to withhold all entries, if there is one.
   private var reasonForAll: String?
   private let strays, proposed, proposedBatches, open, unknown: DatedAmounts
-  /// Maps a bank entry to an unmatched ledger entry that equals its sum with other bank entries of
-  /// that day.
+  /// Several bank entries of one day may add up to one unmatched ledger entry. This maps the place
+  /// of each such bank entry to that ledger entry.
   private var batches: [Int: Dated] = [:]
   private let sameMoney: SameMoney
   private let similar: SimilarEntries

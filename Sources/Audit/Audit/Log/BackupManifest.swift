@@ -93,8 +93,8 @@ extension LogFault {
           path: path, offset: 0, index: .zero,
           reason: "the file differs from its entry in \(BackupLayout.listName)")
       case .taken, .hasBackup, .notADirectory, .unnamed, .notTheKey, .unfinished, .unproven,
-        .notAMember,
-        .numberTaken, .unreachable, .newerVersion, .notReached, .reopens, .sandbox, .audit, .log:
+        .notAMember, .numberTaken, .unreachable, .newerVersion, .notReached, .reopens, .sandbox,
+        .audit, .log:
         self.init(path: directory, offset: 0, index: .zero, reason: error.sentence)
       }
     }

@@ -46,7 +46,7 @@ package struct StatementOptions: ParsableArguments {
 
   @OptionGroup private var zone: ZoneOption
 
-  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape cells that begin with = + - or @.")
   private var rawText = false
 
   package init() {}

@@ -30,7 +30,7 @@ struct HoldCommand: OperatorCommand {
   @Option(help: "Free text.")
   var reference: String?
 
-  @Option(help: "Reduce the amount to what the limits of the sender, the receiver or both allow.")
+  @Option(help: "Reduce the amount to fit the limits of 'sender', 'receiver' or 'both'.")
   var balancing: String?
 
   @Option(

@@ -40,13 +40,13 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
   @Option(help: "Continue an earlier export at this cursor.")
   var cursor: String?
 
-  @Flag(help: "In CSV, do not escape texts that begin with = + - or @.")
+  @Flag(help: "In CSV, do not escape cells that begin with = + - or @.")
   var rawText = false
 
-  @Flag(help: "Add the column value_date.")
+  @Flag(help: "Add a 'value_date' column.")
   var dates = false
 
-  @Flag(help: "In CSV, add the column force.")
+  @Flag(help: "In CSV, add a 'force' column.")
   var forceColumn: Bool = false
 
   func validate() throws {

@@ -298,7 +298,7 @@ struct MembersRotateKey: OperatorCommand {
       The node makes the key itself, so the request goes to that node: specify its URL or its \
       administration socket with --node if it is not found. From then on, only checkpoints that it \
       signs with the new key count. It deletes the old key when a majority has signed the change. \
-      Earlier trust policies stay valid: the signed changes of members lead from them to the new \
+      Earlier trust policies stay valid: the signed membership changes lead from them to the new \
       key.
 
       The key that identifies the node does not change. If it was stolen, replace the member.

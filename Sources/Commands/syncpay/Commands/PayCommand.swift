@@ -57,7 +57,7 @@ struct PayCommand: OperatorCommand {
 
   @Option(
     help: """
-      Reduce the amount to what the limits of the sender, the receiver or both allow. --amount \
+      Reduce the amount to fit the limits of 'sender', 'receiver' or 'both'. --amount \
       may then be 'all'.
       """)
   var balancing: Balancing?

@@ -65,7 +65,7 @@ struct EventsCommand: OperatorCommand {
   @Flag(help: "Wait for new events.")
   var follow = false
 
-  @Flag(help: "Add the field position to each event.")
+  @Flag(help: "Add a 'position' field to each event. Pass its value to --after to resume.")
   var positions = false
 
   func perform() async throws {

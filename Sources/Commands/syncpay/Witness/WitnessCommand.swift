@@ -36,7 +36,7 @@ struct WitnessCommand: OperatorCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Signed changes of members since the policy (GET /v1/succession). Repeatable.",
+      "Signed membership changes since the policy (GET /v1/succession). Repeatable.",
       valueName: "file"))
   var succession: [String] = []
 

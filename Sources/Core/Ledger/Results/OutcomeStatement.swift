@@ -18,7 +18,7 @@ package struct OutcomeStatement: Hashable, Sendable {
     /// The change of what is held, in minor units.
     package let heldChange: Int128
 
-    /// Creates a plain payment, or a step of a payment with an envelope.
+    /// Creates the step of a payment that is not a leg of a group.
     package init(sender: AccountKey, receiver: AccountKey, minorUnits: Int128) {
       (type, member, heldChange) = (.payment, nil, 0)
       (self.sender, self.receiver, self.minorUnits) = (sender, receiver, minorUnits)
@@ -93,7 +93,8 @@ package struct OutcomeStatement: Hashable, Sendable {
     self.init(decision, steps: steps)
   }
 
-  /// What a leaf covers. HAZARD: nodes sign a hash of these bytes, so they must stay as they are.
+  /// The encoding whose hash is this outcome's leaf in the Merkle tree.
+  /// HAZARD: nodes sign a hash of these bytes, so they must stay as they are.
   package var bytes: [UInt8] {
     var writer = ByteWriter()
     writer.decision(decision)

@@ -14,10 +14,11 @@ struct TimeStretch: Hashable, Sendable {
   /// Extremes of the corrected times, in nanoseconds since 1970.
   private(set) var correctedMin = Int64.max
   private(set) var correctedMax = Int64.min
-  /// Extremes of the ``PaymentMoment``s; an end that is not proven counts as infinite.
+  /// The lowest and the highest limit of the operations' time intervals (``PaymentMoment``), in
+  /// nanoseconds since 1970. A limit that no synchronized clock supports counts as infinite.
   private var earliestMin = Int64.max
   private var latestMax = Int64.min
-  /// Whether any operation's time is proven.
+  /// Whether a synchronized clock limits the time of any operation.
   private var hasProof = false
 
   init(_ events: ClosedRange<EventSequence>) { self.events = events }

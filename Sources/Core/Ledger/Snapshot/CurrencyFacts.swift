@@ -9,8 +9,8 @@ struct CurrencyFacts: Sendable {
   var list = CurrencyList()
   var turnovers: [Currency: Int128] = [:]
 
-  /// Appends the currencies that pass a filter, in ascending order. One with a turnover is followed
-  /// by u8 255 and that as a varint.
+  /// Appends the currencies that pass a filter, in ascending order. If a currency has a turnover,
+  /// the byte 255 follows it, and then the turnover as a varint.
   func encode(into writer: inout ByteWriter, where passes: (Currency) -> Bool = { _ in true }) {
     for currency in list.all where passes(currency) {
       writer.storedCurrency(currency)

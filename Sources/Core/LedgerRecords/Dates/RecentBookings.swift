@@ -1,10 +1,12 @@
 package import Bytes
 
-/// How far back money was booked after a given event. With it the ledger can reject a closing whose
-/// figures have changed since its client saw them, although it keeps no sums by day.
+/// Tracks the earliest day to which the events after a given event have booked money. The ledger
+/// uses it to reject the closing of a period whose figures have changed since the client read them,
+/// without keeping sums by day.
 ///
-/// It never misses a change. It may report one falsely for an event that is more than two days old,
-/// or if a batch moves money and also has another event that was timestamped before midnight.
+/// It never misses a change. It may report a change that did not happen if the given event is more
+/// than two days old, or if a batch moves money after the period's end and also has an event that
+/// was timestamped before that end.
 package struct RecentBookings: Hashable, Sendable {
   /// Days begin at a full quarter of an hour in every present zone.
   private static let quarterNanoseconds: Int64 = 900_000_000_000

@@ -18,7 +18,7 @@ package struct EventPosition: Hashable, Sendable, LosslessStringConvertible {
     (self.sequence, self.mark) = (sequence, mark)
   }
 
-  /// Returns nil unless the text is a whole number, or that with `-` and 16 hexadecimal digits.
+  /// Returns nil unless the text is a whole number, which `-` and 16 hex digits may follow.
   package init?(_ text: String) {
     let parts = text.utf8.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
     guard let number = UInt64(String(decoding: parts[0], as: UTF8.self)) else { return nil }

@@ -94,10 +94,10 @@ package struct StepName: Hashable, Sendable {
 ///
 /// The record contains: both lists, each as u8 count and texts.
 package struct OperationScope: Hashable, Sendable {
-  /// The prefixes of the client's role `pay`, or in an annotation of its role `annotate`. An empty
-  /// one covers all accounts.
+  /// The prefixes of account names for which the client has the role `pay`. If the operation is an
+  /// annotation, the role is `annotate` instead. An empty prefix covers all accounts.
   package let paying: [[UInt8]]
-  /// The prefixes of the client's role `capture`.
+  /// The prefixes of account names for which the client has the role `capture`.
   package let capturing: [[UInt8]]
 
   /// Creates a scope from the prefixes of a principal's rules.

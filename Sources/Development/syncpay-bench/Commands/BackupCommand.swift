@@ -7,12 +7,10 @@ struct BackupCommand: AsyncParsableCommand {
     commandName: "backup",
     abstract: "Measure a backup to a bucket, its increments, its audit and its restore.",
     discussion: Help.text(
-      example: "syncpay-bench backup s3://backups/benchmark",
+      example: "syncpay-bench backup s3://scratch/run-1 --events 1000000",
       """
       Starts one node with a generated log, and runs the programs beside this one. The variables \
       of 'syncpay backup' name the store. The objects stay in the bucket.
-
-      Example: syncpay-bench backup s3://scratch/run-1 --events 1000000
       """,
       page: "Benchmarks"))
 

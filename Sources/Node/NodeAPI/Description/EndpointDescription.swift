@@ -124,7 +124,7 @@ struct EndpointDescription {
         "get_consistency", "text/plain",
         "A consistency proof, as an add-checkpoint request of C2SP tlog-witness")
     case "GET /v1/trust-policy": Self("get_trust_policy", "text/plain", "C2SP tlog-policy")
-    case "GET /v1/succession": Self("get_succession", "text/plain", "Signed changes of members")
+    case "GET /v1/succession": Self("get_succession", "text/plain", "Signed membership changes")
     case "GET /v1/state": Self("list_state", "text/plain", "The signed list of the files' hashes")
     case "GET /v1/state/{name}":
       Self("read_state", "application/octet-stream", "Up to 4 MiB of the file")

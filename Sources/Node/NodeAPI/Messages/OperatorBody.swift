@@ -265,12 +265,12 @@ extension OperatorBody {
       case .array where lists.contains(name):
         while try Self.hasElement(&scanner, bytes) {
           guard case .string(let text) = try Self.value(&scanner, bytes, field: name) else {
-            throw Self.invalid(name, "must be a list of texts")
+            throw Self.invalid(name, "must be a list of strings")
           }
           fields.append((name, text.text(in: bytes)))
         }
       case .object, .array, .boolean, .null:
-        throw Self.invalid(name, "must be a text or a number")
+        throw Self.invalid(name, "must be a string or a number")
       }
     }
     do { try scanner.finish(in: bytes) } catch { throw HTTPProblem(error, field: nil) }

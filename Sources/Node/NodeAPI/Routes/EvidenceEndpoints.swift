@@ -43,7 +43,7 @@ extension Endpoint {
     },
     Endpoint(
       "GET", "/v1/succession", for: [.readEvents, .audit, .backup],
-      "returns the signed changes of members"
+      "returns the signed changes to the cluster's nodes and their keys"
     ) {
       _, node async throws(HTTPProblem) in
       let file = node.evidence.succession()

@@ -81,7 +81,7 @@ struct SettingsFile {
       while try element() {
         let start = scanner.offset
         guard case .string(let text) = try self.value() else {
-          throw problem(at: start, "\(setting.name) must be a list of texts")
+          throw problem(at: start, "\(setting.name) must be a list of strings")
         }
         texts.append(text.text(in: bytes.span.bytes))
       }
@@ -89,7 +89,7 @@ struct SettingsFile {
     case (.integer, _): wanted = "a whole number"
     case (.boolean, _): wanted = "true or false"
     case (.text, _): wanted = "text"
-    case (.list, _): wanted = "a list of texts"
+    case (.list, _): wanted = "a list of strings"
     }
     throw problem(at: position, "\(setting.name) must be \(wanted), not \(value.noun)")
   }

@@ -292,7 +292,7 @@ package struct SettingsLoader: Sendable {
 
   private func list(_ key: SettingKey) async throws(SettingsProblem) -> [String] {
     do { return try await reader.fetchStringArray(forKey: ConfigKey(key.name)) ?? [] } catch {
-      throw .wrongKind(key: key.name, reason: "must be a list of texts (\(error))")
+      throw .wrongKind(key: key.name, reason: "must be a list of strings (\(error))")
     }
   }
 
