@@ -274,3 +274,16 @@ def test_an_upgrade_says_when_it_cannot_keep_the_group():
         owner = {"user": 65534, "group": 65534, "extra_groups": []}
         node = next(Path(directory).rglob("hardstate")).parent
         assert "belonged to group 65533" in run(program, "upgrade", node, **owner)
+
+
+@pytest.mark.parametrize(
+    "file, line",
+    [
+        ("tools/python/pyproject.toml", 'version = "{}"'),
+        ("tools/typescript/package.json", '  "version": "{}",'),
+        ("configs/helm/syncpay/Chart.yaml", 'appVersion: "{}"'),
+    ],
+)
+def test_a_package_has_the_version_of_the_programs(file, line):
+    version = run(f"{BIN}/syncpay", "--version").split()[1]
+    assert line.format(version) in (ROOT / file).read_text().splitlines()
