@@ -215,3 +215,19 @@ def test_without_the_search_show_says_that_more_may_have_followed(start):
         show = f"{BIN}/syncpay", "show", "h", f"--node={cluster.urls[0]}"
         assert ("may have followed" in run(*show)) != is_on
         assert json.loads(run(*show, "--format=json"))["followed_by_complete"] == is_on
+
+
+def test_an_amount_with_too_many_decimals_is_named(start):
+    http = start(1).http()
+    operate(http, [hold("h")])
+    wrong = [
+        adjust("h", amount="50", expected_amount="40.001", transaction_id="a"),
+        adjust("h", amount="50.001", expected_amount="40.001", transaction_id="b"),
+    ]
+    for _ in "first attempt", "retry":
+        rejected = operate(http, wrong)
+        assert [(one["code"], one["field"]) for one in rejected] == [
+            ("amount_too_precise", "expected_amount"),
+            ("amount_too_precise", "amount"),
+        ]
+        assert "expected_amount has more decimals" in rejected[0]["error"]

@@ -122,7 +122,8 @@ extension ModelLedger {
     else { return (.amountTooPrecise, nil) }
     if let expected = change.expected {
       let units: Int128? = expected.amount == nil ? 0 : requestedUnits(expected.amount, of: hold)
-      if units != hold.amount { return (units == nil ? .amountTooPrecise : .amountChanged, nil) }
+      if units == nil { return (.amountTooPrecise, .expectedAmount) }
+      if units != hold.amount { return (.amountChanged, nil) }
     }
     if change.amount != nil, total <= hold.used { return (.belowCaptured, nil) }
     let (keys, more) = (hold.accounts, total - hold.amount)

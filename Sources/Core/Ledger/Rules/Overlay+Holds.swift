@@ -32,7 +32,7 @@ extension Overlay {
     let total: Int128 = try asked(step, currency) ?? hold.minorUnits
     if let expected {
       guard let units = expected.minorUnits(of: currency) else {
-        throw Rejection(.amountTooPrecise)
+        throw Rejection(.amountTooPrecise, of: .expectedAmount)
       }
       guard units == hold.minorUnits else { throw Rejection(.amountChanged) }
     }

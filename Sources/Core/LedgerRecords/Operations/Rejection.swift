@@ -5,7 +5,7 @@ import PlainText
 package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
   case sender = 1
   case receiver, entryCount, balanceMin, balanceMax, availableMin, availableMax
-  case through
+  case through, expectedAmount
 
   /// The field's name in requests.
   package var name: String {
@@ -18,6 +18,7 @@ package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
     case .availableMin: "available_min"
     case .availableMax: "available_max"
     case .through: "through"
+    case .expectedAmount: "expected_amount"
     }
   }
 }
@@ -171,7 +172,11 @@ package struct Rejection: Error, Hashable, Sendable {
     case .holdVoided: ("hold", "the hold was voided")
     case .holdExpired: ("hold", "the hold has expired")
     case .amountTooPrecise:
-      ("amount", "the amount has more decimals than the currency of the referenced operation")
+      (
+        "amount",
+        "\(faulty?.name ?? "the amount") has more decimals than the currency of the referenced "
+          + "operation"
+      )
     case .aboveHold: ("amount", "the amount is more than remains of the hold")
     case .belowCaptured: ("amount", "the new total must be more than was captured")
     case .paymentUnknown: ("payment", "no applied payment or capture has this id")

@@ -327,7 +327,7 @@ extension HTTPProblem {
 
   static let idReused = HTTPProblem(
     422, "transaction_id_reused",
-    "This transaction_id was used for a payment with other contents; use a new one",
+    "This transaction_id was already used for a different request; use a new one",
     field: "transaction_id")
 
   /// A payment that the ledger rejected. `sequence`: its position in the log.
