@@ -223,7 +223,7 @@ def test_the_books_open_down_to_entries_and_are_closed(start, page):
     expect(card(page, "Entries by date")).to_contain_text("2021-11-30firstpaymentbank")
     click(page, "Close a period…")
     assert "period close --through=2021-11-30" in confirm(page)
-    expect(card(page, "What was asked")).to_contain_text("Closed through2021-11-30ZoneUTC")
+    expect(card(page, "Request")).to_contain_text("Closed through2021-11-30ZoneUTC")
     visit(page, url, "books", through="2021-11-30")
     expect(books).to_contain_text("never change")
     expect(card(page, "Closings")).to_contain_text("2021-11-30")

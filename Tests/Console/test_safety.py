@@ -54,7 +54,7 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
     expect(page.get_by_role("button", name="Freeze")).to_have_count(0)
     click(page, "Pay from it…")
     assert key not in confirm(page, receiver="bank", amount="1")
-    expect(card(page, "What was asked")).to_contain_text("Sent byclerk")
+    expect(card(page, "Request")).to_contain_text("Sent byclerk")
     page.goto(f"{url}/console#/account?name=secret/1")
     expect(page.locator("h1")).to_have_text("Not allowed")
 
@@ -76,7 +76,7 @@ def test_hostile_names_stay_text(start, page, name):
     post(url, "/v1/holds", "hold", sender=name, receiver="shop", amount=1)
     visit(page, url, "operations")
     page.get_by_role("link", name=id, exact=True).click()
-    expect(card(page, "What was asked")).to_contain_text(f"{name}{name}<script>alert(2)</script>")
+    expect(card(page, "Request")).to_contain_text(f"{name}{name}<script>alert(2)</script>")
     assert page.locator("main :is(img, b, script)").count() == 0
     page.get_by_role("link", name=name, exact=True).first.click()
     expect(page.locator("h1")).to_have_text(f"Account {name}")

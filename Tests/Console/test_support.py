@@ -50,7 +50,7 @@ def test_from_an_orders_number_to_a_partial_refund_in_four_clicks(start, page):
     click(page, "Refund all…")
     expect(page.locator("dialog [name=amount]")).to_have_count(0)
     confirm(page)
-    expect(card(page, "What was asked")).to_contain_text("17.00 EUR")
+    expect(card(page, "Request")).to_contain_text("17.00 EUR")
     visit(page, url, "operations")
     expect(page.locator(".operations li").first.locator(".money")).to_have_text(
         ["15.00 EUR", "2.00 EUR"]

@@ -9,7 +9,7 @@ const patienceMilliseconds = 12000;
 export class Problem extends Error {
   /** @param {number} status @param {{code?: string, error?: string, source?: string}} body */
   constructor(status, body) {
-    super(body.error ?? `The node answered ${status}`);
+    super(body.error ?? `The node responded with status ${status}`);
     this.status = status;
     this.body = body;
   }

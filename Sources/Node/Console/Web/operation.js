@@ -19,7 +19,7 @@ function time({ corrected, bound, node, status, reference }) {
   return card("Time", facts([
     ["Not before", `${exactTime(middle - error)} UTC`], ["Not after", `${exactTime(middle + error + 999n)} UTC`],
     ["Error bound", `± ${duration(Number(error) / 1e9)}`], ["Clock", badge(status === "synchronized" ? "good" : "warning", status)],
-  ]), note(`Stamped by ${node}, against ${against}.`));
+  ]), note(`Timestamped by ${node}, against ${against}.`));
 }
 
 /**
@@ -70,7 +70,7 @@ const annotationCard = ({ transaction_id: id, annotations, annotations_truncated
   isUnknown ? card("Annotations", note("This node's index is not ready, so annotations cannot be shown. Try again later."))
     : annotations && card("Annotations", facts(Object.entries(annotations).map(([key, value]) => [key, given(value)])),
       isCut && note("Only the newest pairs are shown."),
-      h("p", { class: "pager" }, link("operations", { original: id, type: "annotate" }, "Their history →")));
+      h("p", { class: "pager" }, link("operations", { original: id, type: "annotate" }, "All annotations →")));
 
 /** @type {import("./types.js").View} */
 export async function operation(query, signal) {
@@ -86,7 +86,7 @@ export async function operation(query, signal) {
     heading(capital(words(shown.type)), id, ...hold ? holdButtons(hold) : [], annotateButton(shown), refundButton(shown, own)),
     shown.status === "applied" ? banner("good", `Applied as event ${count(shown.event.sequence)}.`) : cause(shown),
     columns(
-      card("What was asked", facts([
+      card("Request", facts([
         [shown.type === "adjust_hold" ? "New total" : "Amount", shown.amount && money(shown.amount, currency)], ["From", named(shown.sender)], ["To", named(shown.receiver)],
         ["Account", named(shown.account)], ["Currency", !shown.amount && currency], ["State", shown.state],
         ["Floor", shown.floor], ["Ceiling", shown.ceiling], ["Steps", shown.operations && count(shown.operations.length)],
