@@ -49,7 +49,10 @@ func command(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 /// The tests of one target. The largest run at their full size only in the optimized build, which
 /// `BuildInfo` names.
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .testTarget(name: name, dependencies: dependencies + ["BuildInfo"], swiftSettings: house)
+  let hasTranscripts = ["RaftTests", "NodeServerTests", "EndToEndTests"].contains(name)
+  return .testTarget(
+    name: name, dependencies: dependencies + ["BuildInfo"],
+    exclude: hasTranscripts ? ["Transcripts"] : [], swiftSettings: house)
 }
 
 /// The files of the console that are no Swift.

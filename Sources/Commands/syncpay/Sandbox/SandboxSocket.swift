@@ -33,7 +33,8 @@ struct SandboxSocket: Sendable {
         "cannot listen on port \(wanted) of \(host): \(reason). Pass --port 0 for a free port.")
     }
     // IPv4 and IPv6 addresses have their port at the same offset.
-    var (bound, length) = (sockaddr(), socklen_t(MemoryLayout<sockaddr>.size))
+    var bound: sockaddr = address.withSockAddr { pointer, _ in pointer.pointee }
+    var length: socklen_t = socklen_t(MemoryLayout<sockaddr>.size)
     getsockname(descriptor, &bound, &length)
     (self.descriptor, self.host) = (descriptor, host)
     port = UInt16(

@@ -6,7 +6,8 @@ import Bytes
 /// there to save space, so a look-up would have to read its record before it could ask the ledger
 /// for the rows of its accounts. This cache is not part of a snapshot.
 struct RecentPayments: ~Copyable {
-  private struct Slot: BitwiseCopyable {
+  /// If this type is private, Swift 6.3 crashes in a debug build, where other files destroy it.
+  struct Slot: BitwiseCopyable {
     var sequence: EventSequence = .zero
     var sender: UInt32 = 0
     var receiver: UInt32 = 0
