@@ -71,7 +71,7 @@ extension Replica {
     histories.announced = (marks, appliedCount)
     for peer in raft.voterSet.ids where peer != id {
       effects.append(.send(.history(history), to: peer))
-      if let known = histories.peers[peer] { take(known, of: peer, into: &effects) }
+      compareAgain(with: peer, into: &effects)
     }
   }
 }
@@ -129,6 +129,15 @@ extension Replica {
   mutating func noteContradiction(by peer: NodeID, into effects: inout [ReplicaEffect]) {
     guard let theirs = histories.peers[peer] else { return }
     histories.contradictingMarks[peer] = theirs.committedMarks?.ids.first
+    compareAgain(with: peer, into: &effects)
+  }
+
+  /// Compares the history that a peer has announced last with this node's current one. If they
+  /// agree, a finding about a process with an unknown key stays, because that process came later.
+  private mutating func compareAgain(with peer: NodeID, into effects: inout [ReplicaEffect]) {
+    guard let theirs = histories.peers[peer],
+      histories.diverged[peer]?.isAuthenticated != false || diverges(from: theirs, of: peer)
+    else { return }
     take(theirs, of: peer, into: &effects)
   }
 

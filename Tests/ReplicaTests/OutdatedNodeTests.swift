@@ -1,0 +1,36 @@
+import Bytes
+import LedgerRecords
+import Raft
+import Testing
+
+@testable import Replica
+
+/// A node that was left out of a restore.
+@Suite struct OutdatedNodeTests {
+  @Test func `a node stays outdated after a second restore, which had no keys`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 5) { $0.owedMarkCount = 1 }
+    cluster.heal()
+    let leader = try #require(cluster.runUntilLed())
+    cluster.run(ticks: 300)
+    let old = try #require(cluster.ids.first { $0 != leader })
+    let node = try #require(cluster.boxes[old])
+    #expect(node.replica.appliedMarks.count == 1)
+    cluster.isolate(old)
+    cluster.run(ticks: 200)
+    #expect(node.replica.outdatedness == nil)
+
+    var restored = node.replica.history
+    let mark = RestoreMark(
+      stamp: node.replica.batchStamp(cluster.reading(old)), id: 7,
+      previous: restored.marks.ids.first)
+    restored.marks = restored.marks.adding(mark, at: restored.appliedSequence)
+    node.replica.noteUnauthenticated(restored, at: leader)
+    // Meanwhile the node compares the histories that its peers had before the restore again.
+    cluster.run(ticks: 2 * node.replica.configuration.digestTicks)
+    #expect(node.replica.outdatedness?.marks == restored.marks)
+
+    cluster.heal()
+    cluster.run(ticks: 200)
+    #expect(node.replica.outdatedness == nil)
+  }
+}
