@@ -39,5 +39,41 @@ import Testing
   @Test func `a word has seven bits of the hash in each byte, and a space`() {
     let word = SearchTerm.word(1 | 2 << 7 | 127 << 42 | 1 << 49, at: 1)
     #expect(withUnsafeBytes(of: word) { Array($0) } == [129, 130, 128, 128, 128, 128, 255, 32])
+    for bit in 0..<64 {
+      let expected = 0x2080_8080_8080_8080 | (bit < 49 ? UInt64(1) << (bit + bit / 7) : 0)
+      #expect(SearchTerm.word(1 << bit, at: 1) == expected.littleEndian)
+    }
+  }
+
+  @Test func `an operation has each word once, also if two hashes end in the same bits`() {
+    var rows = TermRows()
+    for sequence in [EventSequence(1), EventSequence(2)] {
+      rows.begin(sequence)
+      for hash: UInt64 in [1, 65, 1, 2, 65] { rows.add(hash) }
+    }
+    #expect(rows.words == [1, 65, 2, 1, 65, 2].map { SearchTerm.word($0, at: 1) })
+  }
+
+  @Test func `the accounts of a step must be named again after the slots are removed`() throws {
+    let currency = try #require(Currency(code: Array("USD".utf8), exponent: 2))
+    func step(_ sender: Int, _ receiver: Int) -> NamedEntry {
+      let entry = Entry(
+        sums: AccountSums(), sequence: EventSequence(1), minorUnits: 1, side: .credit,
+        step: EntryStep(.capture, member: nil, sender: sender, receiver: receiver, heldChange: 0))
+      let keys = [sender, receiver].map {
+        AccountKey(name: Array("a\($0)".utf8), currency: currency)
+      }
+      return NamedEntry(entry, sender: keys[0], receiver: keys[1])
+    }
+    var slots = AccountSlots()
+    slots.add(step(900, 3))
+    #expect(try #require(slots.slots(of: step(3, 900).entry)) == (1, 0))
+    #expect(slots.slots(of: step(3, 4).entry) == nil)
+    #expect(slots.slots(of: step(3, 901).entry) == nil)
+    slots.removeAll()
+    #expect(slots.slots(of: step(3, 900).entry) == nil)
+    slots.add(step(3, 4))
+    #expect(try #require(slots.slots(of: step(3, 4).entry)) == (0, 1))
+    #expect(slots.keys.map(\.name) == [Array("a3".utf8), Array("a4".utf8)])
   }
 }

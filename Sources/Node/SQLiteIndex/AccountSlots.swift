@@ -11,8 +11,10 @@ struct AccountSlots {
   /// The slots, keyed by the hash of the account's name. After a collision, an account takes the
   /// next free hash.
   private var byHash: [UInt64: Int] = [:]
-  /// The slots, keyed by the account's number in the ledger.
-  private var byNumber: [Int: Int] = [:]
+  /// The slot of each account number of the ledger, or -1 if it has none.
+  private var byNumber: [Int32] = []
+  /// The numbers that have a slot, so that ``removeAll()`` need not visit all accounts.
+  private var numbers: [Int] = []
   private let seed: UInt64 = .random(in: 0 ... .max)
 
   /// Returns the slot of the account whose name is at a range of bytes. A new account gets the next
@@ -43,17 +45,28 @@ struct AccountSlots {
 
   /// Returns the slots of a step's sender and receiver, or nil until ``add(_:)`` has named both.
   func slots(of entry: Entry) -> (Int, Int)? {
-    guard let step = entry.step, let sender = byNumber[step.sender],
-      let receiver = byNumber[step.receiver]
+    guard let step = entry.step, let sender = slot(number: step.sender),
+      let receiver = slot(number: step.receiver)
     else { return nil }
     return (sender, receiver)
+  }
+
+  private func slot(number: Int) -> Int? {
+    number < byNumber.count && byNumber[number] >= 0 ? Int(byNumber[number]) : nil
   }
 
   mutating func add(_ named: NamedEntry) {
     guard let step = named.entry.step else { return }
     for (number, key) in [(step.sender, named.sender), (step.receiver, named.receiver)]
-    where byNumber[number] == nil {
-      byNumber[number] = slot(key.name.indices, in: key.name, key.currency)
+    where slot(number: number) == nil {
+      byNumber += repeatElement(-1, count: max(0, number + 1 - byNumber.count))
+      byNumber[number] = Int32(slot(key.name.indices, in: key.name, key.currency))
+      numbers.append(number)
     }
+  }
+
+  mutating func removeAll() {
+    for number in numbers { byNumber[number] = -1 }
+    (keys, terms, byHash, numbers) = ([], [], [:], [])
   }
 }

@@ -10,6 +10,7 @@ extension StoreWriter {
   /// Returns the steps whose accounts the ledger must name for ``addSums(of:named:from:)``.
   package func unnamedSteps(of window: IndexWindow) throws -> [Entry] {
     try makeRoom()
+    let accounts: AccountSlots = accounts
     return window.steps.filter { accounts.slots(of: $0) == nil }
   }
 
@@ -48,8 +49,8 @@ extension StoreWriter {
   /// Makes a window's operations searchable. For each leg, `inherited` has the hashes of the texts
   /// that it takes from another operation. Precondition: the window's sums were added last.
   package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
-    var rows: TermRows = TermRows()
-    let hashes: [UInt64] = window.hashes
+    let (hashes, accounts): ([UInt64], AccountSlots) = (window.hashes, accounts)
+    var rows: TermRows = TermRows(wordCount: 2 * hashes.count)
     for one in window.operations where one.outcome != .retry {
       rows.begin(one.sequence)
       for place in one.terms { rows.add(hashes[place]) }

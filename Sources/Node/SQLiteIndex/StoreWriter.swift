@@ -177,7 +177,7 @@ package final class StoreWriter: @unchecked Sendable {
     guard max(accounts.keys.count, pending.count + displacedCount / 16) >= Self.pendingCountMax
     else { return }
     try writePending()
-    accounts = AccountSlots()
+    accounts.removeAll()
   }
 
   /// Commits everything that was added together with ``state``, which makes it visible to readers.

@@ -68,23 +68,21 @@ package struct OperationView: Sendable {
     let isDated = flags & Self.flagDate != 0
     if isDated { valueDate = try Day(from: &reader, in: bytes) }
     content = RecordRange(reader.offset..<reader.end)
-    var (isAll, isValid, level) = (false, true, isDated ? FeatureLevel.dates : FeatureLevel.first)
-    func check(_ step: OperationStep) {
-      (isAll, level) = (isAll || step.isAll, max(level, step.featureLevel))
-      if kind == .detailedPayment {
-        let isPlain =
-          step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
-        isValid = (!isPlain || isDated || step.isForced) && step.minorUnits > 0
-      }
-      take(step)
-    }
+    // A local function would put this on the heap, which the closures below do not.
+    var survey: StepSurvey = StepSurvey(of: kind, isDated: isDated)
     if kind == .group {
-      groupTexts = try GroupOperation.readStepsAndTexts(from: &reader, in: bytes, check)
+      groupTexts = try GroupOperation.readStepsAndTexts(from: &reader, in: bytes) { step in
+        survey.add(step)
+        take(step)
+      }
     } else {
-      try type.readSteps(from: &reader, in: bytes, check)
+      try type.readSteps(from: &reader, in: bytes) { step in
+        survey.add(step)
+        take(step)
+      }
     }
-    (asksForAll, stepsLevel) = (isAll, level)
-    guard reader.isAtEnd, isValid else {
+    (asksForAll, stepsLevel) = (survey.asksForAll, survey.level)
+    guard reader.isAtEnd, survey.isValid else {
       throw .invalidField("operation.end", offset: reader.offset)
     }
   }
@@ -106,6 +104,29 @@ package struct OperationView: Sendable {
   /// The lowest level of the log at which the operation may be logged.
   package var featureLevel: Int64 {
     max(kind.featureLevel, stepsLevel, FeatureLevel.ofText(byteCount: principal.count))
+  }
+}
+
+/// What the steps of an operation mean for its whole record.
+private struct StepSurvey {
+  private let kind: EventKind
+  private let isDated: Bool
+  private(set) var asksForAll: Bool = false
+  /// False for a payment that must be written as a plain one, or that has no amount.
+  private(set) var isValid: Bool = true
+  private(set) var level: Int64
+
+  init(of kind: EventKind, isDated: Bool) {
+    (self.kind, self.isDated) = (kind, isDated)
+    level = isDated ? FeatureLevel.dates : FeatureLevel.first
+  }
+
+  mutating func add(_ step: OperationStep) {
+    (asksForAll, level) = (asksForAll || step.isAll, max(level, step.featureLevel))
+    guard kind == .detailedPayment else { return }
+    let isPlain: Bool =
+      step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
+    isValid = (!isPlain || isDated || step.isForced) && step.minorUnits > 0
   }
 }
 
