@@ -50,6 +50,7 @@ import Testing
     ("\(header)sender;receiver;amount\n", "line 2: 'sender;receiver;amount' is a second header"),
     ("transaction_id,sender,receiver,amount,Amount\n", "two columns are the amount"),
     ("transaction_id,sender,receiver,amount,Einheit\n", "nothing states the currency"),
+    ("sender,receiver,amount,status\na,b,1,failed", "'currency=status' if that column has it."),
     ("sender,receiver,amount,currency,refrence\n", "--column 'reference=refrence'"),
     ("\(header)t,a,b,5,EUR,x\nu,a,b,5,,x", "line 3: the currency is empty"),
     ("\(header)t,a,b,5,EUR,x\nt,a,b,6,EUR,x", "line 3: the id 't' is also used by another payment"),

@@ -196,10 +196,11 @@ struct CSVHeader {
         !column.name.isEmpty || self.line == nil
       else { continue }
       let name = column.name.isEmpty ? "\(position + 1)" : column.name
+      // Ignoring the column would also skip the checks of its values, such as a failed status.
       throw FileFault(
         line: line,
-        "the column '\(name)' is not known, and nothing states the currency. Pass --column "
-          + "'currency=\(name)', or --currency CODE, or --ignore-column '\(name)' for USD.")
+        "the column '\(name)' is not known, and nothing states the currency. Pass --currency CODE, "
+          + "or --column 'currency=\(name)' if that column has it.")
     }
   }
 }
