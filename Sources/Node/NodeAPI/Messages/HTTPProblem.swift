@@ -245,7 +245,7 @@ extension HTTPProblem {
 // MARK: - The body of a payment
 
 extension HTTPProblem {
-  static let bodyEmpty = HTTPProblem(
+  static let paymentBodyEmpty: HTTPProblem = HTTPProblem(
     400, "body_empty",
     "The body is empty; send a JSON object with amount, sender and receiver")
 
@@ -285,7 +285,8 @@ extension HTTPProblem {
       }
     self =
       error.reason == .empty
-      ? .bodyEmpty : HTTPProblem(400, code, error.sentence, field: field)
+      ? HTTPProblem(400, code, "The body is empty; send a JSON object")
+      : HTTPProblem(400, code, error.sentence, field: field)
   }
 
   /// A field with a value that is invalid for a payment.

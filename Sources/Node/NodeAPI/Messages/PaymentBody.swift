@@ -233,7 +233,7 @@ struct PaymentBodyReader {
   }
 
   private func problem(_ error: JSONError) -> HTTPProblem {
-    HTTPProblem(error, field: field?.rawValue)
+    error.reason == .empty ? .paymentBodyEmpty : HTTPProblem(error, field: field?.rawValue)
   }
 
   private static func field(_ key: JSONString, in bytes: borrowing RawSpan) -> PaymentField? {

@@ -179,8 +179,6 @@ extension HTTPProblem {
 
   init(_ problem: OperationError) {
     switch problem {
-    case .json(let error) where error.reason == .empty:
-      self.init(400, "body_empty", "The body is empty; send a JSON object")
     case .json(let error): self.init(error, field: nil)
     case .notObject(let noun):
       self.init(400, "body_not_object", "An operation is a JSON object, and this is \(noun)")
