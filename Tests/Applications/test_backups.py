@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 import tempfile
 
 import gateway
@@ -67,7 +68,7 @@ def test_each_segment_comes_from_a_node_that_has_it_intact(start):
 @pytest.mark.parametrize("first", ["root", "owner", "whole", "empty"])
 def test_a_run_as_root_leaves_the_backup_to_its_owner(first, start):
     if os.getuid() != 0:
-        pytest.skip("needs root")
+        pytest.skip("only root can act as another user")
     cluster = start(1, *QUIET)
     with tempfile.TemporaryDirectory() as home:
         os.chown(home, 10001, 10001)
@@ -82,8 +83,23 @@ def test_a_run_as_root_leaves_the_backup_to_its_owner(first, start):
             cluster.fill(2)
             run(*command, cwd="/", umask=0o027, **(owner if who == "owner" else {}))
         assert run("find", f"{home}/b", "-user", "root") == ""
+        os.chmod(home, 0o555)
+        assert "cannot write to the parent directory" in run(*command, cwd="/", status=1, **owner)
         run("chown", "-R", "root", f"{home}/b")
         assert "chown -R 10001" in run(*command, cwd="/", status=1, **owner)
+
+
+def test_the_first_run_warns_of_a_mount_point_and_the_next_is_refused(start):
+    tried = subprocess.run(["unshare", "--mount", "true"], check=False, capture_output=True)
+    if tried.returncode:
+        pytest.skip(f"file systems cannot be mounted here: {tried.stderr}")
+    cluster = start(1, *QUIET)
+    (disk := cluster.directory / "hourly").mkdir()
+    mounted = "unshare", "--mount", "sh", "-c", 'mount --bind "$0" "$0" && exec "$@"', disk
+    command = *mounted, f"{BIN}/syncpay", "backup", "--incremental", disk, "--node", cluster.urls[0]
+    assert f"the next run will fail, because {disk} is a mount point" in run(*command)
+    assert f"{disk} is a mount point" in run(*command, status=1)
+    assert "mount point" not in back_up(cluster)
 
 
 @pytest.mark.slow

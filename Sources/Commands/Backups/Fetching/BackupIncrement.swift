@@ -31,11 +31,26 @@ package struct BackupIncrement {
     var last: SegmentID?
   }
 
+  /// Returns why a directory that exists cannot be replaced by the next backup, or nil if it can.
+  package static func obstacle(at path: String) -> String? {
+    // A rename compares the mounts before it looks for the file, so this also finds a bind mount.
+    if rename("\(path)/.no-such-file", "\(path)/../.no-such-file") != 0, errno == EXDEV {
+      return "\(path) is a mount point, so an incremental backup cannot replace it. "
+        + "Use a directory inside it."
+    }
+    guard faccessat(AT_FDCWD, "\(path)/..", W_OK, AT_EACCESS) != 0, errno == EACCES else {
+      return nil
+    }
+    return "the user \(geteuid()) cannot write to the parent directory of \(path), so an "
+      + "incremental backup cannot replace it. Use a directory inside it."
+  }
+
   /// Returns nil if there is no complete backup at `given`. The lock stays until the process ends.
   package init?(of given: String, checksAll: Bool) throws(CommandFailure) {
     self.checksAll = checksAll
     let marks = [BackupLayout.listName, BackupLayout.checkpointName]
     guard marks.contains(where: { Files.mayExist("\(given)/\($0)") }) else { return nil }
+    if let obstacle = Self.obstacle(at: given) { throw CommandFailure(.refused, obstacle) }
     let url = URL(filePath: given).resolvingSymlinksInPath()
     let (path, parent) = (url.path(percentEncoded: false), url.deletingLastPathComponent())
     staging = parent.appending(path: ".\(url.lastPathComponent).increment").path(

@@ -178,6 +178,9 @@ struct BackupCommand: OperatorCommand {
       if incremental { try BackupOwner.require(of: path) }
       let increment = incremental ? try BackupIncrement(of: path, checksAll: checkAll) : nil
       defer { increment?.clear() }
+      if incremental, increment == nil, let obstacle = BackupIncrement.obstacle(at: path) {
+        Terminal.complain("warning: the next run will fail, because \(obstacle)")
+      }
       let sources = try await sources(client)
       let hasState: Bool = increment != nil && FileStatus(StateFolder(inBackup: path).path) != nil
       let copied = try await LogCopy.make(
