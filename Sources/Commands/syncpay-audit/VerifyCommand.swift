@@ -154,6 +154,8 @@ struct VerifyCommand: ParsableCommand {
         throw ExitCode(error is StateError || error is DamagedSnapshotError ? .fault : .unreadable)
       }
     }
+    // The usual report says that the directory is missing.
+    if FileStatus(given) == nil, !given.hasPrefix("s3://") { return .whole }
     Terminal.complain("\(given) has no snapshot to compare. Verify it without --with-state.")
     throw ExitCode(.unreadable)
   }
