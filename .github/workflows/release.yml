@@ -18,10 +18,15 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
+      # A source test keeps the version of the Python package equal to that of all other parts.
+      - name: The tag names this version
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          grep -Fx "version = \"${version%%-*}\"" tools/python/pyproject.toml
       # In Debian 12, whose C library decides where the programs run. The tests and the packages
       # share the optimized build.
       - run: >-
-          docker run --rm --volume "$PWD:/source" --workdir /source
+          docker run --rm --volume "$PWD:/source" --workdir /source --env CI=true
           --env SYNCPAY_PACKAGE_VERSION="${GITHUB_REF_NAME#v}" swift:6.3-bookworm
           sh -c 'apt-get update && apt-get install -y python3 python3-venv
           && git config --global --add safe.directory /source

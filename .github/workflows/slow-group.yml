@@ -32,3 +32,4 @@ jobs:
           path: |
             .build/slow
             .build/fuzz/found
+            /tmp/syncpay-*/**/*.log

@@ -1,6 +1,7 @@
 name: Slow checks
 on:
-  schedule: [{cron: "17 2 * * 0"}]
+  # Twice a week, because GitHub removes the cache of earlier releases after seven unused days.
+  schedule: [{cron: "17 2 * * 0,3"}]
   workflow_dispatch:
 permissions: {contents: read}
 jobs:

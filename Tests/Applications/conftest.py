@@ -32,6 +32,19 @@ OFFLINE = {"npm_config_offline": "true", "npm_config_update_notifier": "false"}
 SECRETS = ["whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 2)]
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """With CI=true a skipped test fails, unless .ci/allowed-skips has its reason."""
+    report = yield
+    if report.skipped:
+        line = f"skipped: {report.longrepr[2]}\n"
+        check = ROOT / "tools/checks/check_skips.sh"
+        done = subprocess.run(check, input=line, check=False, capture_output=True, text=True)
+        if done.returncode:
+            report.outcome, report.longrepr = "failed", done.stdout
+    return report
+
+
 def eventually(condition, seconds=60):
     deadline = time.monotonic() + seconds
     while not (value := condition()):

@@ -5,7 +5,7 @@ import shutil
 
 import plant_bugs
 import pytest
-from conftest import ROOT, run
+from conftest import BIN, ENVIRONMENT, ROOT, run
 
 
 def script(path, text):
@@ -29,6 +29,21 @@ def test_slow_checks_share_one_build_and_continue_after_a_failure(tmp_path):
     assert output.count("BUILD release") == 1
     assert (tmp_path / ".build/slow/clients.log").read_text() == f"with {tmp_path}/.build/release\n"
     assert "BUILD release" in run(*slow, "clients")
+
+
+def test_a_skip_without_an_allowed_reason_fails_in_ci(tmp_path):
+    (tmp_path / "test_skips.py").write_text(
+        "import pytest\n"
+        "def test_allowed(): pytest.skip('only root can act as another user')\n"
+        "@pytest.mark.skip(reason='no tool')\n"
+        "def test_other(): pass\n"
+    )
+    words = "pytest", "-p", "Applications.conftest", "-p", "no:cacheprovider", tmp_path
+    path = f"{ROOT}/Tests:{ROOT}/tools/checks"
+    given = ENVIRONMENT | {"SYNCPAY_BIN": BIN, "PYTHONPATH": path}
+    assert "2 skipped" in run(*words, env=given | {"CI": ""})
+    said = run(*words, env=given | {"CI": "true"}, status=1)
+    assert "1 skipped, 1 error" in said and "not allowed with CI=true" in said
 
 
 def test_the_notices_have_the_version_and_the_licence_of_each_dependency():

@@ -265,7 +265,7 @@ def test_the_bucket_of_a_release_verifies_and_restores(commit, store, tmp_path):
     assert balances("restored") == balances("n1") != []
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to be another user")
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
 def test_an_upgrade_says_when_it_cannot_keep_the_group():
     with tempfile.TemporaryDirectory() as directory:
         run("tar", "-C", directory, "-xf", ROOT / "data/released/c65e216.tar.gz")
