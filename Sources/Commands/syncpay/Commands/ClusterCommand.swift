@@ -126,7 +126,7 @@ struct ClusterStart: OperatorCommand {
       The nodes run in their own sessions and keep running after this command ends. It returns \
       when every node responds and a leader is elected. It fails if a node is already running. If \
       a node ends during the start, the end of its log is shown, the nodes started by this command \
-      are stopped, and the exit code is that of the node.
+      are stopped, and the exit status is 1. A node's own status 2, 9 or 64 is passed on.
 
       With --only NODE, only that node is started; the command returns when it responds.
       """,

@@ -43,7 +43,7 @@ struct RestoreCommand: OperatorCommand {
   var backup: String
 
   @Option(
-    help: ArgumentHelp("The node's data directory; must not exist yet.", valueName: "directory"))
+    help: ArgumentHelp("The node's data directory, new or empty.", valueName: "directory"))
   var data: String
 
   @Option(help: "The node's number.")
