@@ -35,6 +35,11 @@ private func outcomes(_ reply: HTTPReply) throws -> [(code: UInt8, event: UInt64
   }
 }
 
+/// Runs `syncpay` with time for full batches, which take long in a debug build or on a busy host.
+private func runPatiently(_ arguments: [String]) throws -> CommandResult {
+  try run("syncpay", arguments + ["--timeout", "90"], seconds: 300)
+}
+
 extension TestNode {
   fileprivate func pay(_ payments: [PackedPayment]) throws -> HTTPReply {
     try HTTPConnection(endpoint, timeoutMilliseconds: 8000).request(
@@ -172,7 +177,7 @@ extension EndToEnd {
         let text = (["transaction_id,sender,receiver,amount"] + rows + bad).joined(
           separator: "\r\n")
         try Data(text.utf8).write(to: URL(filePath: file))
-        let first = try run("syncpay", ["pay", "--file", file] + nodes)
+        let first = try runPatiently(["pay", "--file", file] + nodes)
         #expect(first.status == 1)
         #expect(first.hasPaid(count, refused: 2), "\(first)")
         #expect(first.output.contains("line \(count + 2), bad1: refused: "), "\(first)")
@@ -181,12 +186,12 @@ extension EndToEnd {
           .write(to: URL(filePath: broken))
         let partly = try run("syncpay", ["pay", "--file", broken] + nodes)
         #expect(partly.status == 64 && partly.errors.contains("Nothing was paid"), "\(partly)")
-        let again = try run("syncpay", ["pay", "--file", file] + nodes)
+        let again = try runPatiently(["pay", "--file", file] + nodes)
         #expect(again.hasPaid(0, before: count, refused: 2), "\(again)")
-        let exported = try run("syncpay", ["export"] + nodes)
+        let exported = try runPatiently(["export"] + nodes)
         #expect(exported.status == 0 && exported.lines.count == count + 1, "\(exported.errors)")
         try Data(exported.output.utf8).write(to: URL(filePath: file))
-        let copied = try run("syncpay", ["pay", "--file", file] + nodes)
+        let copied = try runPatiently(["pay", "--file", file] + nodes)
         #expect(copied.hasPaid(0, before: count), "\(copied)")
         // The second implementation of the packed form means the same payments.
         if let python = SecondReader.python {
@@ -215,7 +220,9 @@ extension EndToEnd {
           let one = try run(
             "syncpay", ["pay", "--from", "a", "--to", "b", "--amount", "1"] + nodes)
           #expect(one.status == 0, "\(hanging.name): \(one)")
-          let all = try run("syncpay", ["pay", "--file", file] + nodes)
+          // The hanging node uses up a share of the time limit, so that is only as long as needed.
+          let limit = ["--timeout", BuildMode.current == .debug ? "60" : "20"]
+          let all = try run("syncpay", ["pay", "--file", file] + limit + nodes, seconds: 300)
           #expect(all.status == 0, "\(hanging.name): \(all)")
         }
         #expect(try cluster.nodes[0].balances()["bob"] == "\(count / 100).00")
@@ -230,14 +237,16 @@ extension EndToEnd {
         try Data((["transaction_id,sender,receiver,amount"] + rows).joined(separator: "\n").utf8)
           .write(to: URL(filePath: file))
         let syncpay = try Binaries.path("syncpay")
-        let node = "--node http://127.0.0.1:\(cluster.nodes[0].httpPort)"
+        let node = "--timeout 90 --node http://127.0.0.1:\(cluster.nodes[0].httpPort)"
         let piped = try run(
           "/bin/bash",
-          ["-c", "'\(syncpay)' pay --file '\(file)' \(node) | head -1; echo ${PIPESTATUS[0]}"])
+          ["-c", "'\(syncpay)' pay --file '\(file)' \(node) | head -1; echo ${PIPESTATUS[0]}"],
+          seconds: 300)
         #expect(piped.lines.last == "1", "\(piped)")
         #expect(piped.hasPaid(29970, refused: 30), "\(piped)")
         let full = try run(
-          "/bin/bash", ["-c", "'\(syncpay)' pay --file '\(file)' \(node) > /dev/full"])
+          "/bin/bash", ["-c", "'\(syncpay)' pay --file '\(file)' \(node) > /dev/full"], seconds: 300
+        )
         #expect(full.status == 1 && full.hasPaid(0, before: 29970, refused: 30), "\(full)")
         #expect(try cluster.nodes[0].balances()["bob"] == "299.70")
       }
@@ -259,7 +268,7 @@ extension EndToEnd {
         let rows = (0..<20_000).map { "c\($0),a\($0 / 5000),a\($0 / 5000 + 1),2,\(note)" }
         let header = "transaction_id,sender,receiver,amount,reference"
         try Data(([header] + rows).joined(separator: "\n").utf8).write(to: URL(filePath: file))
-        let paid = try run("syncpay", ["pay", "--file", file] + nodes)
+        let paid = try runPatiently(["pay", "--file", file] + nodes)
         #expect(paid.status == 0 && paid.hasPaid(20000), "\(paid.lines.suffix(3))")
         #expect(try cluster.nodes[1].balances()["a4"] == "10000.00")
       }
