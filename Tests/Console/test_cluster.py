@@ -55,8 +55,10 @@ def test_a_dead_node_is_said_marked_and_recovered_from(start, page):
     mark = "getComputedStyle(document.querySelector('h2'), '::after').content"
     assert "stale" in page.evaluate(mark)
     syncpay(cluster.urls[1], "pay", "--from=bank", "--to=ann", "--amount=5")
+    page.get_by_role("searchbox").focus()
     cluster.start(0)
     expect(page.locator(".figures")).to_contain_text("Balance15.00 USD")
+    expect(page.get_by_role("searchbox")).to_be_focused()
     expect(page.get_by_role("alert")).to_be_empty()
     assert "stale" not in page.evaluate(mark)
     cluster.processes[0].send_signal(signal.SIGSTOP)

@@ -9,5 +9,7 @@ require console
 use_programs quick syncpayd syncpay syncpayd-wrong-clock
 environment=$PWD/.build/console
 
-SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/tools/checks:$PWD/Tests PYTHONDONTWRITEBYTECODE=1 exec "$environment/bin/pytest" -q \
+# Chromium aborts its requests when another program changes an interface of its network.
+SYNCPAY_BIN=$BIN PYTHONPATH=$PWD/tools/checks:$PWD/Tests PYTHONDONTWRITEBYTECODE=1 \
+  exec tools/checks/own_network.sh "$environment/bin/pytest" -q \
   -p no:cacheprovider -p Applications.conftest --tb=short Tests/Console "$@"

@@ -44,11 +44,12 @@ async function identify() {
   }, () => {});
 }
 
-async function show() {
+/** @param {boolean} [isRequested] Whether the user has asked for the view, which then gets the focus. */
+async function show(isRequested = false) {
   shown.abort();
   const { signal } = shown = new AbortController();
   const [, name = "", query = ""] = /^#\/(\w*)\??(.*)/.exec(location.hash) ?? [];
-  const main = part("main");
+  const [main, focused] = [part("main"), document.activeElement];
   main.setAttribute("aria-busy", "true");
   let contents;
   let status = 200;
@@ -66,10 +67,11 @@ async function show() {
   }
   if (signal.aborted) return;
   isBroken = status === 0 || status >= 500;
-  const hadContents = main.querySelector("h1") !== null;
+  // Somebody who has begun to type in the search box meanwhile keeps the focus.
+  const takesFocus = main.contains(document.activeElement) || (isRequested && [focused, document.body].includes(document.activeElement));
   fill(main, ...contents).removeAttribute("aria-busy");
   document.title = `${part("h1").textContent} · syncpay`;
-  if (hadContents) part("h1").focus();
+  if (takesFocus) part("h1").focus();
   for (const link of document.querySelectorAll("nav a")) {
     const isHere = [address(name), address(`${name.replace(/^(order|feed)$/, "operation")}s`)].includes(link.getAttribute("href") ?? "");
     link.setAttribute("aria-current", isHere ? "page" : "false");
@@ -114,7 +116,7 @@ addEventListener("keydown", (event) => {
 });
 addEventListener("hashchange", () => {
   document.querySelector("dialog")?.close();
-  show();
+  show(true);
 });
 show();
 repeat(1000, new AbortController().signal, watch);

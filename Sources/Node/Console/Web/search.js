@@ -56,6 +56,7 @@ export function suggest(form) {
   });
   form.addEventListener("submit", close);
   addEventListener("click", (event) => { if (event.target !== box) close(); });
+  addEventListener("focusin", () => { if (!form.contains(document.activeElement)) close(); });
 }
 
 /** @param {string} text @returns {Promise<?Operation>} */
