@@ -7,7 +7,7 @@ import signal
 
 import httpx
 import pytest
-from conftest import BIN, eventually, run, slowed
+from conftest import BIN, eventually, run, size, slowed
 
 
 def wipe(cluster, *nodes):
@@ -45,7 +45,13 @@ def test_empty_nodes_found_nothing_beside_a_ledger_and_remember_it(lost, start):
 @pytest.mark.slow
 def test_empty_nodes_wait_for_one_that_reads_its_log(start):
     cluster = start(3, "snapshot.events_min=0")
-    cluster.flood(60)
+    # The slowed replay must last longer than the other nodes would wait.
+    cluster.flood(size(250, quick=60))
+    cluster.kill(0)
+    cluster.start(0)
+    with slowed(cluster.processes[0], 0.1):
+        # Here the doctor learns the node's address from another member.
+        eventually(lambda: "Wait until it" in cluster.doctor(cluster.urls[1])[1])
     cluster.kill(0)
     wipe(cluster, 1, 2)
     cluster.start(0)
@@ -54,7 +60,9 @@ def test_empty_nodes_wait_for_one_that_reads_its_log(start):
         for n in 1, 2:
             cluster.start(n)
         assert stays_empty(cluster, 1, 2)
-        assert "Wait until it" in cluster.doctor()[1]
+        assert cluster.ask("/status").json().get("code") == "starting"
+        # The doctor waits only a second for a node, and this one may need longer.
+        eventually(lambda: "Wait until it" in cluster.doctor()[1])
     eventually((cluster.directory / "node1/ledger-elsewhere").exists)
 
 

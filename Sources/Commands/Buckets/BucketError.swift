@@ -56,7 +56,7 @@ extension BucketError {
       // A connection that is closed during the handshake looks like a server without TLS.
       case .noTLS: "the TLS handshake failed"
       case .tlsAlert(let alert): "it ends the TLS handshake with the alert \(alert)"
-      case .other: silence.reason
+      case .starting, .other: silence.reason
       }
     self = .unreachable(
       "\(subject): \(reason).",

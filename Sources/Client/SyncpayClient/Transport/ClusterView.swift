@@ -27,6 +27,8 @@ package struct ClusterView: Sendable {
   package var otherKeys: Set<String> = []
   /// URLs of members that refused to answer, with the reasons.
   package var refusals: [String: String] = [:]
+  /// The URLs of the nodes that have responded that they are still starting.
+  package var starting: Set<String> = []
   /// Empty if no node answered.
   package var members: [Member] = []
 
@@ -67,6 +69,7 @@ extension NodeClient {
       switch answer {
       case .failure(let error):
         view.silent.append((seed, error.reason))
+        if error.cause == .starting { view.starting.insert(seed.url) }
         if error.isDenial { view.denial = view.denial ?? "\(seed.name): \(error.reason)" }
       case .success(let list) where lists.first.map({ !$0.isSameCluster(as: list) }) ?? false:
         view.foreign.append(seed)
@@ -96,14 +99,14 @@ extension NodeClient {
     let found = await self.lists(
       of: candidates.map(\.address), within: patience, patience)
     for (candidate, answer) in zip(candidates, found) {
-      guard case .success(let list) = answer else {
-        if case .failure(let error) = answer { view.refusals[candidate.address.url] = error.reason }
-        continue
-      }
-      if list.ownKey == candidate.key {
+      switch answer {
+      case .failure(let error):
+        view.refusals[candidate.address.url] = error.reason
+        if error.cause == .starting { view.starting.insert(candidate.address.url) }
+      case .success(let list) where list.ownKey == candidate.key:
         view.nodes.append(candidate.address)
         view.nodes[view.nodes.count - 1].ledger = list.ledger?.text
-      } else {
+      case .success:
         view.otherKeys.insert(candidate.address.url)
       }
     }
@@ -148,7 +151,8 @@ extension NodeClient {
       let answer = try await send(.get("/v1/members"), to: address, within: limit)
       guard answer.isSuccess, let list = answer.body.flatMap(MemberList.init) else {
         let reason = answer.isOfNode ? answer.sentence : "no syncpay node responds there"
-        return .failure(NoAnswer(reason: reason, isDenial: answer.isDenial))
+        let cause: NoAnswer.Cause = answer.body?["code"] == "starting" ? .starting : .other
+        return .failure(NoAnswer(reason: reason, isDenial: answer.isDenial, cause: cause))
       }
       return .success(list)
     } catch {

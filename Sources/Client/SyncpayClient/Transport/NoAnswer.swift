@@ -15,6 +15,8 @@ package struct NoAnswer: Error, Equatable {
     case noTLS
     /// The server has ended the TLS handshake with the alert of this name.
     case tlsAlert(String)
+    /// The node has responded that it is still starting.
+    case starting
     case other
   }
 

@@ -97,11 +97,14 @@ extension NodeReport {
     reports = reports.filter { $0.key.map { shown.insert($0).inserted } ?? true }
     addMissing(of: view, to: &reports)
     // A default address that is no member's, as in a cluster of one node, is not worth a row.
-    if options.usesDefaults && !view.members.isEmpty { return (view, reports) }
+    let showsSilent: Bool = !options.usesDefaults || view.members.isEmpty
     // A given address may belong to such a member.
-    for (node, reason) in view.silent where !reports.contains(where: { $0.address.url == node.url })
-    {
+    for (node, reason) in view.silent
+    where showsSilent && !reports.contains(where: { $0.address.url == node.url }) {
       reports.append(NodeReport(address: node, status: nil, health: nil, reason: reason))
+    }
+    for place in reports.indices where view.starting.contains(reports[place].address.url) {
+      reports[place].isStarting = true
     }
     return (view, reports)
   }
