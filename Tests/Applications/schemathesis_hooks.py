@@ -15,6 +15,10 @@ BEYOND_SCHEMA = [
     ("floor_too_precise", ""),
     ("ceiling_too_precise", ""),
     ("amount_invalid", "needs the field balancing"),
+    ("force_invalid", "false with balancing"),
+    ("parameter_invalid", "also needs the parameter currency"),
+    ("parameter_invalid", "must be an amount in"),
+    ("parameter_invalid", "must not be greater than balance_max"),
     ("parameter_invalid", "not both"),
     ("parameter_invalid", "with to later than from"),
     ("parameter_invalid", "dry run of a batch request"),
@@ -34,6 +38,7 @@ BEYOND_SCHEMA = [
     ("parameter_invalid", "the last event"),
     # It is a number, a time, an address or a rule in a string, or a property of Unicode.
     ("amount_not_positive", ""),
+    ("expected_amount_invalid", "the hold's current total"),
     ("parameter_invalid", "is not a time"),
     ("field_invalid", "must be a time"),
     ("_invalid", "must be a day"),
@@ -65,6 +70,9 @@ def filter_failure(context, failure, case, response):
         return not any(code.endswith(end) and part in sentence for end, part in BEYOND_SCHEMA)
     if name == "AcceptedNegativeData" and response.status_code == 413:
         return False
+    if name == "UnsupportedMethodResponse" and case.path.endswith("/annotate"):
+        # An id may contain slashes, so this is a read of an operation whose id ends like the route.
+        return failure.method != "GET"
     if name == "ServerError" and case.path == "/v1/cluster/finalize":
         # A level of a later version is answered 503 until the members have it.
         return body["code"] != "cluster_not_upgraded"

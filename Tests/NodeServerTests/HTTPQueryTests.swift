@@ -176,6 +176,8 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
     #expect(problem("PUT", "/v1/members")?.allow == "GET, HEAD, POST")
     #expect(problem("DELETE", "/v1/policy")?.allow == "GET, HEAD, POST, PUT")
     #expect(problem("PUT", "/payment")?.allow == "POST")
+    #expect(problem("PUT", "/v1/operations/a/annotate")?.allow == "POST")
+    for read in ["GET", "HEAD"] { #expect(problem(read, "/v1/operations/a/annotate") == nil) }
     #expect(problem("GET", "/ping?" + String(repeating: "x", count: 9000))?.status == 414)
   }
 

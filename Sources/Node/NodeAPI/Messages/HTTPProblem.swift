@@ -283,10 +283,9 @@ extension HTTPProblem {
         .trailingText, .malformedNumber, .malformedEscape:
         "json_invalid"
       }
-    self =
-      error.reason == .empty
-      ? HTTPProblem(400, code, "The body is empty; send a JSON object")
-      : HTTPProblem(400, code, error.sentence, field: field)
+    let sentence: String =
+      error.reason == .empty ? "The body is empty; send a JSON object" : error.sentence
+    self.init(400, code, sentence, field: field)
   }
 
   /// A field with a value that is invalid for a payment.

@@ -72,7 +72,7 @@ package enum EndpointTable {
       && bytes.suffix(suffix.count).elementsEqual(suffix)
     {
       // `GET` may read an operation whose id happens to end like this route.
-      if method != "POST", suffix.elementsEqual("/annotate".utf8) { continue }
+      if method == "GET" || method == "HEAD", suffix.elementsEqual("/annotate".utf8) { continue }
       let escaped = bytes[prefix.count..<bytes.count - suffix.count]
       guard let name = QueryText.decoded(escaped, plusIsSpace: false) else {
         throw HTTPProblem(
