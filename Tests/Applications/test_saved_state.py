@@ -115,6 +115,7 @@ def test_after_kills_a_restored_node_responds_like_one_that_replayed(filled, pla
     )
     assert "equals a replay" in one.verify("--with-state", url="fast")
     assert "no such directory" in one.verify("--with-state", url="fats", status=2)
+    assert "is a file" in one.verify("--with-state", url="policy", status=2)
     assert list(one.home.glob("fast/ids/*.ids"))
     assert "saved state" not in restore(one, data="slow")
     fast = responses(one, "fast")

@@ -146,6 +146,10 @@ struct VerifyCommand: ParsableCommand {
   private func replay() throws -> VerifyOptions.Replay {
     guard withState else { return .whole }
     let given: String = LogSource.withoutTrailingSlashes(shared.directories[0])
+    do { _ = try PosixFileSystem().list(given) } catch {
+      Terminal.complain(error.sentence)
+      throw ExitCode(.unreadable)
+    }
     for path in [given, "\(given)/\(BackupLayout.stateName)"] {
       let directory: StateDirectory<PosixFileSystem> = StateDirectory(PosixFileSystem(), path: path)
       guard let id = directory.snapshot() else { continue }
@@ -154,8 +158,6 @@ struct VerifyCommand: ParsableCommand {
         throw ExitCode(error is StateError || error is DamagedSnapshotError ? .fault : .unreadable)
       }
     }
-    // The usual report says that the directory is missing.
-    if FileStatus(given) == nil, !given.hasPrefix("s3://") { return .whole }
     Terminal.complain("\(given) has no snapshot to compare. Verify it without --with-state.")
     throw ExitCode(.unreadable)
   }
