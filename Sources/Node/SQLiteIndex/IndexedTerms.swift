@@ -67,11 +67,9 @@ extension SearchTerm {
   /// 49 bits of a term's hash and a space, as eight bytes. Bytes above 127 are letters for SQLite.
   static func word(_ hash: UInt64, at sequence: UInt64) -> UInt64 {
     let bits: UInt64 = hash &+ (sequence >> IndexedTerms.spanShift) &* 0x9e37_79b9_7f4a_7c15
-    // Each byte gets seven bits: the groups of 28, of 14 and then of 7 bits move apart.
-    var word: UInt64 = bits & 0xfff_ffff | (bits >> 28 & 0x1f_ffff) << 32
-    word = word & 0x0000_3fff_0000_3fff | (word & 0x0fff_c000_0fff_c000) << 2
-    word = word & 0x007f_007f_007f_007f | (word & 0x3f80_3f80_3f80_3f80) << 1
-    return (word | 0x2080_8080_8080_8080).littleEndian
+    var word: UInt64 = 0x2080_8080_8080_8080
+    for place in 0..<UInt64(7) { word |= (bits >> (7 * place) & 127) << (8 * place) }
+    return word.littleEndian
   }
 }
 
@@ -83,14 +81,6 @@ struct TermRows {
 
   private(set) var words: [UInt64] = []
   private var starts: [(sequence: Int, word: Int)] = []
-  /// The last operation's sequence and first word.
-  private var current: (sequence: UInt64, word: Int) = (0, 0)
-  /// A filter with one bit for each hash of the last operation, which saves most searches for a
-  /// duplicate.
-  private var seen: UInt64 = 0
-
-  /// Creates empty rows with room for a number of words.
-  init(wordCount: Int = 0) { words.reserveCapacity(wordCount) }
 
   /// Each operation's sequence, and the range of bytes of its words.
   var rows: [(number: Int, blob: Range<Int>)] {
@@ -104,16 +94,13 @@ struct TermRows {
   mutating func begin(_ sequence: EventSequence) {
     assert(starts.last?.sequence ?? 0 < Int(sequence.rawValue), "the events must ascend")
     starts.append((Int(sequence.rawValue), words.count))
-    (current, seen) = ((sequence.rawValue, words.count), 0)
   }
 
   mutating func add(_ hash: UInt64) {
-    let (word, bit): (UInt64, UInt64) = (SearchTerm.word(hash, at: current.sequence), 1 &<< hash)
-    if seen & bit != 0 {
-      for place in max(current.word, words.count - Self.lookBackCount)..<words.count
-      where words[place] == word { return }
-    }
-    seen |= bit
+    let (sequence, start) = starts[starts.count - 1]
+    let word: UInt64 = SearchTerm.word(hash, at: UInt64(sequence))
+    for place in max(start, words.count - Self.lookBackCount)..<words.count
+    where words[place] == word { return }
     words.append(word)
   }
 }

@@ -50,7 +50,7 @@ extension StoreWriter {
   /// that it takes from another operation. Precondition: the window's sums were added last.
   package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
     let (hashes, accounts): ([UInt64], AccountSlots) = (window.hashes, accounts)
-    var rows: TermRows = TermRows(wordCount: 2 * hashes.count)
+    var rows: TermRows = TermRows()
     for one in window.operations where one.outcome != .retry {
       rows.begin(one.sequence)
       for place in one.terms { rows.add(hashes[place]) }
