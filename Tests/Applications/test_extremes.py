@@ -191,6 +191,7 @@ def test_no_option_ends_a_command_with_a_trap(start, tmp_path):
     numbers += ["1e308", "inf", "nan", "9223372036854775807s", "106751d", AMOUNTS[1]]
     # These run until they are stopped, start nodes, or connect to what an option names.
     endless = {"demo", "cluster", "relay", "witness", "members", "archive", "upgrade", "restore"}
+    endless |= {"sandbox"}
     addresses = {"node", "cluster", "proxy"}
     lines, seen = [], set()
     for program in "syncpay", "syncpay-audit":

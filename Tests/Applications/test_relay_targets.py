@@ -208,9 +208,7 @@ def test_what_no_retry_cures_ends_the_relay(start, relay):
         database.execute("TRUNCATE syncpay.position")
         cluster.pay("b")
         assert running.wait(60) == 1 and "was removed" in running.said()
-        assert "does not contain a relay's position" in relay.once(
-            node, "--to", database.url, status=1
-        )
+        assert "have events, but no position" in relay.once(node, "--to", database.url, status=1)
 
         database.execute(
             "TRUNCATE syncpay.operations, syncpay.entries;"

@@ -29,7 +29,7 @@ TYPES += ["define_currency", "close_period"]
 
 # What each operation can be found by, from a relay's tables alone.
 TERMS = """
-SET search_path = {};
+SET search_path = {schema};
 CREATE TABLE members AS
   SELECT sequence, transaction_id AS id, status, n - 1 AS place, m, document
   FROM operations,
@@ -47,6 +47,19 @@ CREATE TABLE texts AS SELECT sequence, unnest(ARRAY[m, document]) AS t FROM (
   SELECT sequence, m, document FROM members UNION ALL SELECT sequence, m, document FROM named
   UNION ALL SELECT a.sequence, b.m, b.document
   FROM named a JOIN named b ON (b.sequence, b.place) = (a.other, a.its_place) AND b.ends_hold) x;
+-- A rejected leg also concerns the accounts of its hold or payment, if the ledger had found that.
+-- The office's tables have all of these, and a reader finds only the postings that it may see.
+CREATE TABLE attempts AS
+  WITH RECURSIVE found (sequence, m) AS (
+    SELECT sequence, m FROM members JOIN office.operations o USING (sequence)
+    WHERE o.status = 'rejected' AND place + (code IN ('hold_unknown', 'payment_unknown'))::int
+      <= CASE o.type WHEN 'group' THEN (o.document->>'member')::int ELSE 0 END
+    UNION SELECT a.sequence, b.m
+    FROM found a JOIN office.members b ON b.id = coalesce(a.m->>'hold', a.m->>'payment')
+      AND b.place = coalesce((a.m->>'member')::int, b.place)
+    WHERE CASE WHEN a.m ? 'hold' THEN b.m->>'type' = 'hold'
+      ELSE b.m->>'type' IN ('payment', 'capture') END)
+  SELECT * FROM found WHERE m->>'sender' ~ '^({visible})' OR m->>'receiver' ~ '^({visible})';
 CREATE TABLE terms (sequence, name, value) AS
   SELECT sequence, 'reference', t->>'reference' FROM texts
   UNION SELECT sequence, 'metadata.' || key, value FROM texts, jsonb_each_text(t->'metadata')
@@ -56,10 +69,14 @@ CREATE TABLE terms (sequence, name, value) AS
     FROM members
   UNION SELECT sequence, 'account', unnest(ARRAY[account COLLATE "default", other_account])
     FROM entries
+  UNION SELECT sequence, 'account', unnest(ARRAY[m->>'sender', m->>'receiver']) FROM attempts
+  UNION SELECT sequence, 'currency', m->>'currency' FROM attempts
   UNION SELECT sequence, 'currency', m->>'currency' FROM members
   UNION SELECT sequence, 'currency', currency FROM entries
   UNION SELECT sequence, 'type', type FROM operations
   UNION SELECT sequence, 'status', status FROM operations;
+INSERT INTO terms SELECT DISTINCT sequence, 'prefix', substring(value FROM '^.*/')
+  FROM terms WHERE name = 'account';
 CREATE INDEX ON terms (sequence, name);
 ANALYZE;
 """
@@ -143,10 +160,11 @@ def searches(rng, count, times, accounts):
             *(("metadata." + key, rng.choice([*TEXTS, ""])) for key in rng.sample(KEYS, 2)),
             ("original", f"op-{rng.randrange(600)}"), ("account", rng.choice(accounts)),
             ("currency", rng.choice(["EUR", "JPY", "USD", "PTS"])), ("type", rng.choice(TYPES)),
+            ("prefix", rng.choice(["shops/", "customers/"])),
             ("status", rng.choice(["applied", "rejected"])),
             ("from", rng.choice(times)), ("to", rng.choice(times)),
         ]  # fmt: skip
-        first = rng.choice(filters[:7])
+        first = rng.choice(filters[:8])
         return dict([first, *rng.sample(filters, rng.choice([0, 0, 1, 2]))])
 
     return [{}] + [one() for _ in range(count)]
@@ -168,7 +186,8 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
     url = "--node", cluster.urls[0]
     for name, key in keys.keys.items():
         relay.once("--to", database.url, f"--schema={name}", *url, SYNCPAY_API_KEY=key)
-        database.execute(TERMS.format(name))
+        visible = "|".join(rule.partition("=")[2] for rule in rules[name])
+        database.execute(TERMS.format(schema=name, visible=visible))
     times = [row["time"] for row in database.rows("SELECT time FROM office.operations")]
     hit_count = 0
 
