@@ -81,6 +81,11 @@ def unmarked(request, forward):
     respond(request, response.status_code, response.content.replace(b',"source":"syncpay"', b""))
 
 
+def other_status(status):
+    """Passes the node's body on, but with this status."""
+    return lambda request, forward: respond(request, status, forward().content)
+
+
 def random_fault(rng, seconds):
     """Delays are up to `seconds`."""
     delay, status = rng.uniform(0, seconds), rng.choice(ERRORS)[0]
@@ -89,11 +94,8 @@ def random_fault(rng, seconds):
         time.sleep(delay)
         passed(request, forward)
 
-    def other_status(request, forward):
-        respond(request, status, forward().content)
-
     return rng.choice([
-        passed, unmarked, dropped, lost, cut, echoed, late, other_status,
+        passed, unmarked, dropped, lost, cut, echoed, late, other_status(status),
         lambda request, forward: cut(request, forward, missing=9), instead(*rng.choice(ERRORS)),
         *[afterwards(*rng.choice(ERRORS))] * 6, instead(*BUSY), instead(*REVOKED),
     ])  # fmt: skip

@@ -377,6 +377,14 @@ SCENARIOS = {
         made(payment("bank", "eve", currency="CHF")),
         ("account eve", "refused:currency_ambiguous"),
     ],
+    "a gateway changes the status of a rejection": [
+        {"commands": True},
+        made({"type": "open_account", "account": "poor", "floor": "0"}),
+        tries(g.other_status(400), g.passed),
+        ("send c,poor,1,1", "rejected:insufficient_funds"),
+        tries(g.other_status(409), g.passed),
+        ("send d,poor,1,1", "rejected:insufficient_funds"),
+    ],
     "a rejected operation for all the money": [
         made(
             {"type": "open_account", "account": "ice", "floor": "0"},

@@ -92,6 +92,9 @@ extension Answer {
     guard !isSuccess, case .string(let code) = body?["code"], body?["error"]?.text != nil else {
       return nil
     }
+    // A node sends the elements of a batch response only with status 200. A gateway has changed
+    // that status, so the element says nothing about the request as a whole.
+    guard body?["http_status"] == nil else { return nil }
     if isMarked { return code }
     let isOfField = body?["field"]?.text.map { code.hasPrefix($0 + "_") } == true
     let isKnown =

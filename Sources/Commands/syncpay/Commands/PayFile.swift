@@ -139,7 +139,9 @@ struct PayFile: Sendable {
   /// Throws unless every payment was made.
   private func conclude(_ tally: Tally, _ fault: CommandFailure?) throws {
     if let fault {
-      let advice = " When that is corrected, run the same command again: no payment is made twice."
+      let advice: String =
+        (fault.message.hasSuffix(".") ? "" : ".")
+        + " When that is corrected, run the same command again: no payment is made twice."
       throw CommandFailure(
         tally.hasDoubt ? .unreachable : fault.reason,
         fault.message + (tally.total > 0 ? advice : ""))
