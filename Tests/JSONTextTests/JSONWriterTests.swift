@@ -41,6 +41,16 @@ private func written(_ body: (inout JSONWriter) -> Void) -> String {
     #expect(written { $0.string(utf8: [0x61, 0xff, 0xe2, 0x80]) } == #""a\ufffd\ufffd\ufffd""#)
   }
 
+  @Test(arguments: ["", "plain", "eight by", "longer than a word\"", "\\", "\u{7f}", "\u{1f}", "é"])
+  func `a member is its key and its string`(text: String) {
+    let value = written { $0.string(text) }
+    let members = written { json in
+      json.member("a", text)
+      json.member("bc", utf8: Array(text.utf8))
+    }
+    #expect(members == #""a":\#(value),"bc":\#(value)"#)
+  }
+
   @Test func `written strings are read back unchanged`() throws {
     let seed: UInt64 = 42
     var random = SeededGenerator(seed: seed)

@@ -37,24 +37,19 @@ package enum TimeText {
   ) {
     precondition((0...9).contains(decimals))
     let time = CivilTime(nanosecondsSince1970: nanoseconds)
-    appendDigits(time.date.year, 4, to: &text)
-    text.append(UInt8(ascii: "-"))
-    appendDigits(time.date.month, 2, to: &text)
-    text.append(UInt8(ascii: "-"))
-    appendDigits(time.date.day, 2, to: &text)
-    text.append(UInt8(ascii: "T"))
-    appendDigits(time.hour, 2, to: &text)
-    text.append(UInt8(ascii: ":"))
-    appendDigits(time.minute, 2, to: &text)
-    text.append(UInt8(ascii: ":"))
-    appendDigits(time.second, 2, to: &text)
-    if decimals > 0 {
-      text.append(UInt8(ascii: "."))
-      var fraction = time.nanosecond
+    // The array makes room only once, because a response has a time in each of its entries.
+    text.append(addingCapacity: "0000-00-00T00:00:00.000000000Z".utf8.count) { text in
+      appendDigits(time.date.year, 4, before: "-", to: &text)
+      appendDigits(time.date.month, 2, before: "-", to: &text)
+      appendDigits(time.date.day, 2, before: "T", to: &text)
+      appendDigits(time.hour, 2, before: ":", to: &text)
+      appendDigits(time.minute, 2, before: ":", to: &text)
+      appendDigits(time.second, 2, before: decimals > 0 ? "." : "Z", to: &text)
+      guard decimals > 0 else { return }
+      var fraction: Int = time.nanosecond
       for _ in decimals..<9 { fraction /= 10 }
-      appendDigits(fraction, decimals, to: &text)
+      appendDigits(fraction, decimals, before: "Z", to: &text)
     }
-    text.append(UInt8(ascii: "Z"))
   }
 
   /// A time as text.
@@ -123,15 +118,16 @@ package enum TimeText {
     return nanoseconds
   }
 
-  /// Appends the last `width` digits of a number that is not negative.
-  private static func appendDigits(_ value: Int, _ width: Int, to text: inout [UInt8]) {
-    text.append(addingCapacity: width) { digits in
-      var rest = value
-      digits.append(repeating: UInt8(ascii: "0"), count: width)
-      for position in (0..<width).reversed() {
-        digits[position] += UInt8(truncatingIfNeeded: rest % 10)
-        rest /= 10
-      }
+  /// Appends the last `width` digits of a number that is not negative, and an ASCII character.
+  @inline(__always)
+  private static func appendDigits(
+    _ value: Int, _ width: Int, before mark: Unicode.Scalar, to text: inout OutputSpan<UInt8>
+  ) {
+    var rest: UInt32 = UInt32(value)
+    text.append(repeating: UInt8(ascii: mark), count: width + 1)
+    for place in 0..<width {
+      text[text.count - 2 - place] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10)
+      rest /= 10
     }
   }
 }

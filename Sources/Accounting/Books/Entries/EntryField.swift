@@ -114,6 +114,7 @@ package enum EntryValue: Sendable {
 }
 
 extension BookEntry {
+  @inline(__always)
   package subscript(field: EntryField) -> EntryValue {
     switch field {
     case .account: .text(account.name)

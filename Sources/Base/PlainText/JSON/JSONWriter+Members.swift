@@ -1,15 +1,13 @@
 /// Writing a key with its value. An optional value that is nil writes nothing.
 extension JSONWriter {
   package mutating func member(_ name: StaticString, _ text: String?) {
-    guard let text else { return }
-    key(name)
-    string(text)
+    guard var text else { return }
+    text.withUTF8 { quote(UnsafeRawBufferPointer($0).bytes, key: name) }
   }
 
   package mutating func member(_ name: StaticString, utf8 text: [UInt8]?) {
     guard let text else { return }
-    key(name)
-    string(utf8: text)
+    quote(text.span.bytes, key: name)
   }
 
   package mutating func member(_ name: StaticString, _ value: Bool) {
@@ -25,7 +23,7 @@ extension JSONWriter {
   }
 
   /// Writes an array. `write` writes the value of each element.
-  package mutating func member<Element>(
+  @inlinable public mutating func member<Element>(
     _ name: StaticString, list: some Sequence<Element>, _ write: (inout JSONWriter, Element) -> Void
   ) {
     key(name)

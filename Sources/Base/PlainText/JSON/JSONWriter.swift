@@ -125,13 +125,24 @@ public struct JSONWriter: Sendable {
 // MARK: - Strings
 
 extension JSONWriter {
-  private mutating func quote(_ text: borrowing RawSpan) {
+  /// Writes a string, after the key `name` unless that is nil.
+  mutating func quote(_ text: borrowing RawSpan, key name: StaticString? = nil) {
     let end = text.byteCount
     var (offset, plain) = (skipPlainWords(from: 0, end: end, in: text), 0)
-    while offset < end, plainLength(at: offset, end: end, in: text) == 1 { offset += 1 }
-    guard offset < end else {
-      return text.withUnsafeBytes { text in write(atMost: end + 2) { $0.quoted(text) } }
+    while offset < end, case let byte = text.unsafeLoad(fromByteOffset: offset, as: UInt8.self),
+      (0x20..<0x7f).contains(byte), byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\")
+    {
+      offset += 1
     }
+    guard offset < end else {
+      return text.withUnsafeBytes { text in
+        write(atMost: end + 5 + (name?.utf8CodeUnitCount ?? 0)) { output in
+          if let name { output.key(name) }
+          output.quoted(text)
+        }
+      }
+    }
+    if let name { key(name) }
     separate()
     needsComma = true
     bytes.append(UInt8(ascii: "\""))

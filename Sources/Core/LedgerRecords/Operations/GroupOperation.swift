@@ -129,12 +129,12 @@ extension GroupOperation: OperationContent {
   package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
-    json.member("operations", list: members.enumerated()) { json, member in
-      guard !shown.hiddenMembers.contains(member.offset) else { return json.hidden() }
-      let steps = shown.steps.filter { $0.entry.step?.member == member.offset }
+    json.member("operations", list: members.indices) { json, place in
+      guard !shown.hiddenMembers.contains(place) else { return json.hidden() }
+      let steps = shown.steps.filter { $0.entry.step?.member == place }
       json.object {
-        $0.member("type", type(of: member.element).name)
-        member.element.write(to: &$0, ShownFields(shown.amounts, steps: steps))
+        $0.member("type", type(of: members[place]).name)
+        members[place].write(to: &$0, ShownFields(shown.amounts, steps: steps))
       }
     }
     json.member("reference", utf8: reference)

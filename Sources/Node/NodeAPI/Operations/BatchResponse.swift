@@ -32,13 +32,14 @@ package final class BatchResponse: Sendable {
   private let run: OperationRun
   private let reader: RequestParty?
   private let content: BodyContent
+  private let answerText: AnswerText
   private let rest: Mutex<ArraySlice<Part>>
 
   /// Precondition: there are elements. `run` has those that are not refused.
   init(_ run: OperationRun, refused: [Refused], for party: RequestParty, as content: BodyContent) {
     assert(run.operations.count + refused.count > 0, "a batch request has elements")
     assert(zip(refused, refused.dropFirst()).allSatisfy { $0.place < $1.place })
-    (self.refused, self.run, self.content) = (refused, run, content)
+    (self.refused, self.run, self.content, answerText) = (refused, run, content, run.node.text)
     (reader, elementCount) = (party.with(.readBalances), run.operations.count + refused.count)
     var (parts, last, stepCount) = ([Part](), Part(elements: 0..<0, operations: 0..<0), 0)
     for place in 0..<elementCount {
@@ -122,7 +123,7 @@ package final class BatchResponse: Sendable {
   /// Writes the members of the operation at `place`. `result` is nil if the run needs none.
   private func write(_ place: Int, _ result: OperationRun.Outcome?, to json: inout JSONWriter) {
     if run.wantsEntries, case .success(let decided)? = result {
-      return run.node.text.members(of: decided, for: reader, into: &json)
+      return answerText.members(of: decided, for: reader, into: &json)
     }
     let id = run.operations[place].id
     switch result?.map(KnownOutcome.init) ?? run.outcome(at: place) {
