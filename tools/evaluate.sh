@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Measures syncpay, etcd and PostgreSQL on this machine, and writes the tables and plots of the
 # benchmarks page. Builds and installs what it needs. --help lists the options.
+# SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
 caller=$PWD
@@ -27,9 +28,10 @@ if [[ " $* " != *" --help "* && " $* " != *" -h "* ]]; then
     fail "missing: etcd-server, nghttp2-client"
   compgen -G '/usr/lib/postgresql/*/bin/pg_basebackup' >/dev/null || without_service postgresql ||
     fail "missing: postgresql"
-  build_programs release syncpayd syncpay syncpay-audit syncpay-bench syncpay-sim
+  use_programs release syncpayd syncpay syncpay-audit syncpay-bench syncpay-sim
 fi
 
 ulimit -n "$(ulimit -Hn)" # For 5,000 clients.
 cd "$caller"
-PYTHONPATH=$root/tools PYTHONDONTWRITEBYTECODE=1 exec "$environment/bin/python" -m evaluation "$@"
+SYNCPAY_BIN=${BIN:-} PYTHONPATH=$root/tools PYTHONDONTWRITEBYTECODE=1 \
+  exec "$environment/bin/python" -m evaluation "$@"

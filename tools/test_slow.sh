@@ -66,7 +66,7 @@ run_group() {
     fuzz) tools/checks/fuzz.sh all 60 ;;
     upgrade) optimized upgrade ;;
     applications) optimized tools/checks/test_applications.sh "${parallel[@]}" --dist loadfile -m '' ;;
-    released) optimized tools/checks/test_released_clients.sh ;;
+    released) optimized tools/checks/test_released_clients.sh "${parallel[@]}" ;;
     gateway)
       GATEWAY_SEEDS=$(od -An -N80 -tu4 /dev/urandom) \
         optimized tools/checks/test_applications.sh "${parallel[@]}" -k faulty_gateway
@@ -75,7 +75,7 @@ run_group() {
     install) tools/checks/test_install.sh ;;
     deployment) optimized tools/checks/test_deployment.sh --slow ;;
     spark) optimized tools/checks/test_segments.sh --spark ;;
-    figures) tools/evaluate.sh --quick ;;
+    figures) optimized tools/evaluate.sh --quick ;;
   esac
 }
 

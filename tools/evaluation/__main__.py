@@ -7,6 +7,7 @@ Exit status: 0; 1 if something could not be measured, and then no page is change
 
 import argparse
 import json
+import os
 import shutil
 import signal
 import statistics
@@ -122,9 +123,8 @@ def main() -> int:
     )
     options = parser.parse_args()
     kind = "quick" if options.quick else "part" if options.only or options.baseline else "whole"
-    lab = Lab(
-        ROOT / ".build/release", ROOT / ".build/evaluation" / kind, options.quick, options.resume
-    )
+    programs = Path(os.environ["SYNCPAY_BIN"])
+    lab = Lab(programs, ROOT / ".build/evaluation" / kind, options.quick, options.resume)
     lab.rounds = options.rounds or lab.rounds
     # As an exception, so that the peers' servers are stopped.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
