@@ -67,6 +67,8 @@ extension Answer {
     "field_unknown", "field_unsupported", "other_ledger", "path_unknown", "payments_elsewhere",
     "role_missing", "tls_required", "token_refused", "too_many_failures", "too_many_payments",
     "json_lone_surrogate", "json_not_utf8", "json_string_too_long", "json_too_many_members",
+    // Before 1.2.0, `POST /v1/payments` takes only batch requests.
+    "body_not_array",
   ]
 
   /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
