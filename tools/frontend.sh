@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Stands between swiftc and the compiler in the quick and the optimized build, to give each module its
+# Stands between swiftc and the compiler in every build but the debug one, to give each module its
 # options. SwiftPM has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the
 # compiler, and SYNCPAY_SOURCES to the directory of our modules. SwiftPM does not notice a change of
 # this file: a module gets its new options when it is next compiled.
@@ -11,9 +11,11 @@ export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=2000:glib
 module=
 previous=
 is_quick=no
+is_fuzzer=no
 for argument in "$@"; do
   if [ "$previous" = -module-name ]; then module=$argument; fi
   if [ "$argument" = SYNCPAY_QUICK ]; then is_quick=yes; fi
+  if [[ $argument == -sanitize=fuzzer* ]]; then is_fuzzer=yes; fi
   previous=$argument
 done
 
@@ -23,6 +25,11 @@ is_ours() {
 }
 
 is_optimized() {
+  if [ "$is_fuzzer" = yes ]; then
+    # The decoders are ours, and they hardly call the dependencies.
+    is_ours
+    return
+  fi
   if [ "$is_quick" = yes ]; then
     # Those that save the tests and the simulator more time than their optimization takes.
     case $module in

@@ -4,7 +4,7 @@
 # TARGET is segment, records, peer-frame, http-body, evidence, format-1, payment-file, results,
 # claims, zone-file, statement, bucket, or all. Each target runs for SECONDS (default 600).
 # Inputs that reach new code are added to data/fuzz/TARGET, which the tests replay. A violated
-# property, a hang or excessive memory use ends the script with status 1; the input is then in
+# property, a hang or excessive memory use gives exit status 1; the input is then in
 # .build/fuzz/found/TARGET.
 set -euo pipefail
 # libFuzzer prints its own stack trace.
@@ -37,7 +37,8 @@ write_package() {
 build_fuzzer() {
   local flags=("-sanitize=fuzzer,address" -assert-config Debug) bin
   say "Building the fuzzer; the first time takes a quarter of an hour."
-  build -c release --package-path "$package" --product Fuzz "${flags[@]/#/-Xswiftc=}"
+  CC=$root/tools/clang.sh build -c release --package-path "$package" --product Fuzz "${common[@]}" \
+    "${flags[@]/#/-Xswiftc=}" -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend"
   bin=$(swift build -c release --package-path "$package" --show-bin-path)
   # The library has libFuzzer's entry points, and libFuzzer has `main`.
   swiftc "${flags[@]}" "$bin/libFuzz.a" -llz4 -o "$root/.build/fuzz/fuzzer" 2>&1 |
@@ -79,4 +80,8 @@ fuzz() {
 
 write_package
 build_fuzzer
-for target in "${wanted[@]}"; do fuzz "$target"; done
+# One target runs on each core, and the others still run after one has failed.
+export root seconds
+export -f fuzz length_max say
+# shellcheck disable=SC2016
+printf '%s\n' "${wanted[@]}" | xargs -n 1 -P "$(nproc)" bash -euc 'fuzz "$1"' - || exit 1
