@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import contextlib
+import functools
 import importlib
 import inspect
 import os
@@ -130,7 +131,7 @@ def swift_program(source, directory):
     run(
         "swiftc", "main.swift", "-swift-version", "6", "-package-name", "other", "-o", "program",
         "-I", f"{BIN}/Modules", *options, "@objects", "-static-stdlib", "-llz4", "-lstdc++",
-        cwd=directory,
+        "-use-ld=lld", cwd=directory,
     )  # fmt: skip
     return directory / "program"
 
@@ -144,6 +145,12 @@ def certificate(directory):
         "-out", files[0], "-keyout", files[1],
     )  # fmt: skip
     return files
+
+
+@functools.cache
+def system_tls():
+    """Loading the authorities costs far more than a request, so clients that poll share them."""
+    return ssl.create_default_context()
 
 
 class PatientClient(httpx.Client):
@@ -181,7 +188,8 @@ class Cluster:
 
     def http(self, n=0, key=None):
         headers = {"Authorization": f"Bearer {key}"} if key else {}
-        return PatientClient(base_url=self.urls[n], headers=headers, trust_env=False, timeout=300)
+        options = {"trust_env": False, "timeout": 300, "verify": system_tls()}
+        return PatientClient(base_url=self.urls[n], headers=headers, **options)
 
     def kill(self, n):
         self.processes[n].end()
@@ -284,7 +292,7 @@ class Cluster:
             return operate(http, [payment("bank", receiver, transaction_id=id) for id in ids])
 
     def is_ready(self, url):
-        tls = ssl.create_default_context(cafile=self.ca)
+        tls = ssl.create_default_context(cafile=self.ca) if self.ca else system_tls()
         try:
             with httpx.Client(base_url=url, verify=tls, trust_env=False) as http:
                 members = http.get("/v1/members").json().get("members", [])

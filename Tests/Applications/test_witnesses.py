@@ -16,13 +16,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import httpx
 import pytest
 import syncpay as s
-from conftest import BIN, ROOT, eventually, free_address, run
+from conftest import BIN, ROOT, eventually, free_address, run, system_tls
 
 OTHER = ROOT / ".build/witness/bin/aics-witness"
 
 
 def get(url):
-    return httpx.get(url, trust_env=False, timeout=30)
+    return httpx.get(url, trust_env=False, timeout=30, verify=system_tls())
 
 
 def count(node, witness, result):

@@ -3,12 +3,13 @@
 from urllib.parse import quote, urlencode
 
 import httpx
-from Applications.conftest import BIN, run
+from Applications.conftest import BIN, run, system_tls
 from playwright.sync_api import expect
 
 
 def post(url, path, name, status=200, **fields):
-    answer = httpx.post(url + path, json={"transaction_id": name, **fields}, trust_env=False)
+    body = {"transaction_id": name, **fields}
+    answer = httpx.post(url + path, json=body, trust_env=False, verify=system_tls())
     assert answer.status_code == status, answer.text
     return answer.json()
 
@@ -18,7 +19,7 @@ def pay(url, name, sender="bank", receiver="ann", amount="10", **more):
 
 
 def get(url, path, **query):
-    return httpx.get(url + path, params=query, trust_env=False, timeout=30)
+    return httpx.get(url + path, params=query, trust_env=False, timeout=30, verify=system_tls())
 
 
 def syncpay(url, *arguments):
