@@ -114,6 +114,17 @@ def test_equal_payments_without_ids_are_one_window_apart(start):
     assert cluster.ask("/v1/accounts/b").json()["balance"] == "200.00"
 
 
+def test_a_node_follows_a_new_window_as_soon_as_it_shows_the_rule(start):
+    cluster = start(3)
+    first, other = cluster.http(0), cluster.http(1)
+    for number, seconds in enumerate([3600, 0] * 5, 1):
+        rule = {"key": "payment.duplicate_window_seconds", "value": str(seconds)}
+        first.post("/v1/policy", json=rule).raise_for_status()
+        other.get("/v1/policy?consistency=linearizable").raise_for_status()
+        both = [other.post("/payment", json=plain(amount=str(number))).json() for _ in range(2)]
+        assert (both[0]["transaction_id"] == both[1]["transaction_id"]) == (seconds > 0)
+
+
 def test_only_single_payments_of_one_principal_without_ids_are_merged(guarded):
     keys = guarded()
     one, other = keys.client("one", "pay", "read:balance"), keys.client("other", "pay")

@@ -121,7 +121,7 @@ extension ReplicaDriver {
     return levels
   }
 
-  /// Updates only the fields that change with every batch.
+  /// Updates only the fields that change with every batch, and those that decide requests.
   package func updateProgress(of snapshot: inout RuntimeStatus) {
     snapshot.commit = replica.raft.commit
     snapshot.durable = replica.raft.durable
@@ -132,6 +132,7 @@ extension ReplicaDriver {
     snapshot.counts = replica.state.counts
     snapshot.movementCount = replica.state.movementCount
     snapshot.access = replica.state.cluster.access
+    snapshot.policy = replica.state.cluster.policy
     snapshot.markedIDsAfter = replica.state.cluster.markedIDsAfter
     snapshot.history = replica.history
     snapshot.restores = replica.appliedMarks
