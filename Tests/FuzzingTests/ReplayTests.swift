@@ -29,6 +29,14 @@ import Testing
     for input in inputs { input.withUnsafeBytes { target.run($0) } }
   }
 
+  @Test func `a zero at the end of a record is no second encoding of its event`() {
+    for seed in FuzzTarget.records.seeds {
+      // The target replaces this impossible length by that of the whole input.
+      let longer: [UInt8] = [255, 255, 255] + seed.dropFirst(3) + [0]
+      longer.withUnsafeBytes { FuzzTarget.records.run($0) }
+    }
+  }
+
   @Test(arguments: FuzzTarget.allCases)
   func `every seed satisfies all properties, unchanged, truncated and with a flipped bit`(
     target: FuzzTarget

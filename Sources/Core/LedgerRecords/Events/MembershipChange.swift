@@ -124,7 +124,8 @@ public struct MembershipChange: Hashable, Sendable {
     for _ in 0..<(try reader.integer(UInt8.self, in: bytes)) {
       members.append(try ClusterMember(from: &reader, in: bytes))
     }
-    let more = reader.isAtEnd ? 0 : try reader.integer(UInt8.self, in: bytes)
+    let hasMore: Bool = !reader.isAtEnd
+    let more: UInt8 = hasMore ? try reader.integer(UInt8.self, in: bytes) : 0
     guard more & ~(Self.forcedMark | Self.namesMark | Self.keysMark) == 0 else {
       throw .invalidField("membership.unknown", offset: reader.offset - 1)
     }
@@ -140,7 +141,7 @@ public struct MembershipChange: Hashable, Sendable {
         members[position].evidenceKey = try reader.array(count, in: bytes)
       }
     }
-    guard more == self.more else {
+    guard more == self.more, hasMore == (more != 0) else {
       throw .invalidField("membership.more", offset: reader.offset - 1)
     }
     guard reader.isAtEnd, isWellFormed else {
