@@ -231,6 +231,30 @@ func `only events that time cannot order share a group`(seed: UInt64) throws {
   }
 }
 
+@Test(arguments: [(2000, 1), (2001, 2)] as [(Int64, Int)])
+func `intervals that share one nanosecond are in one group`(distance: Int64, count: Int) throws {
+  let clock = TestClock(offset: 0, correction: 0, bound: 1000)
+  var cluster = TestCluster(clocks: [clock, clock, clock])
+  let first = try cluster.payment(1, at: TestCluster.start, "first")
+  let second = try cluster.payment(2, at: TestCluster.start + distance, "second")
+  try cluster.append([first, second])
+  try cluster.writeAll()
+  let summary = try sequences(cluster) { ($0.order, $0.groupsUncertain) = (.earliest, true) }
+    .summary
+  #expect(summary.shownCount == 2 && summary.groupCount == count)
+}
+
+@Test func `an operation without a row counts among those out of log order`() throws {
+  var cluster = TestCluster(clocks: TestCluster.plainClocks)
+  let hold = ClientOperation(id: TransactionID(high: 1, low: 1), HoldOperation.samples[0])
+  let earlier = LogEvent.operation(hold, cluster.stamp(2, at: TestCluster.start))
+  let payment = try cluster.payment(1, at: TestCluster.start + 1_000_000_000, "later")
+  try cluster.append([payment, earlier])
+  try cluster.writeAll()
+  let (shown, summary) = try sequences(cluster) { _ in }
+  #expect(shown == [1] && summary.reorderedCount == 2)
+}
+
 /// The logs that an auditor may give: duplicate, empty, damaged, or of an idle node.
 @Test func `duplicate, empty, damaged and idle logs are noted and change no timeline`() throws {
   var cluster = TestCluster(clocks: TestCluster.plainClocks, seed: 4)

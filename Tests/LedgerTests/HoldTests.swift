@@ -222,6 +222,22 @@ import Testing
     try pair.compare()
   }
 
+  @Test(arguments: [Int64(6), 7])
+  func `the rejected refund of a whole group names the leg at fault from level 7 on`(level: Int64)
+    throws
+  {
+    var pair = try pair()
+    let raise = PolicyChange(stamp: stamp(), key: .featureLevel, value: level)
+    try pair.apply(records([.policy(raise)]))
+    let sale = Self.group(Self.pay("ab", "1"), Self.pay("ac", "1"), Self.pay("ad", "1"))
+    try pair.apply(try bytes([sale, Self.set("c", "'state':'frozen'")], from: 2))
+    let refunds = try operations([Self.refund(2), Self.refund(2, ",'member':1")], from: 4)
+    let rejections = try pair.ledger.dryRun(refunds).compactMap { $0.rejection }
+    let legs: [Int?] = [level == 7 ? 1 : nil, nil]
+    #expect(rejections.map(\.code) == [.accountFrozen, .accountFrozen])
+    #expect(rejections.map(\.originalMember) == legs)
+  }
+
   /// A ledger that keeps few ids, and has these results.
   private func forgetfulPair(_ results: IDFilesInMemory) throws -> LedgerAndModel {
     var pair = LedgerAndModel(seed: 1)

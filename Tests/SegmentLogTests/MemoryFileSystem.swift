@@ -30,6 +30,8 @@ final class MemoryFileSystem: LogFileSystem {
     var names = Names()
     /// Number of further changing operations that succeed; nil for no limit.
     var budget: Int?
+    /// The error numbers with which the next attempt to open a path fails.
+    var openErrors: [String: Int32] = [:]
     var operationCount = 0
     var syncCount = 0
     var readCount = 0
@@ -158,6 +160,9 @@ extension MemoryFileSystem {
   }
 
   func open(_ path: String, _ mode: FileMode) throws(FileError) -> MemoryFile {
+    if let number = state.withLock({ $0.openErrors.removeValue(forKey: path) }) {
+      throw FileError(operation: .open, path: path, errno: number)
+    }
     let known = state.withLock { $0.names.live[path] }
     switch (mode, known) {
     case (.create, nil):

@@ -91,6 +91,36 @@ private enum Verdict: Equatable {
     }
   }
 
+  private func proof(_ system: MemoryFileSystem, knownDurable: UInt64) -> DamageProof? {
+    let options = RecoveryOptions(knownDurable: LogIndex(knownDurable))
+    let error = logError { _ = try system.recover(options) }
+    return if case .damaged(_, _, _, _, let proof) = error { proof } else { nil }
+  }
+
+  @Test func `noise in the last durable batch is reported as damage, not as a loss`() throws {
+    let system = try MemoryFileSystem.log(Self.tenBatches())
+    var bytes = try #require(system.bytes(system.path(9)))
+    bytes[bytes.count - 9] ^= 1
+    system.put(system.path(9), bytes)
+    #expect(proof(system, knownDurable: 10) == .knownDurable(LogIndex(10)))
+  }
+
+  @Test func `a torn footer may be cut, but proves that the batch before it was whole`() throws {
+    let batches = Self.tenBatches()
+    let system = try MemoryFileSystem.log(batches, sealing: true)
+    try system.remove(system.path(9))
+    var bytes = try #require(system.bytes(system.path(5)))
+    let footer = 96 + batches[4..<8].reduce(0) { $0 + $1.bytes.count }
+    bytes[(footer + bytes.count) / 2] ^= 1
+    system.put(system.path(5), bytes)
+    let (found, report) = try system.recover()
+    #expect(found.count == 8 && report.cuts.map(\.offset) == [UInt64(footer)])
+    bytes[footer - 9] ^= 1
+    system.put(system.path(5), bytes)
+    #expect(proof(system, knownDurable: 0) == .sealed)
+    #expect(system.bytes(system.path(5)) == bytes)
+  }
+
   @Test func `a segment that is not the last, or sealed, is never torn`() throws {
     let batches = Self.tenBatches()
     for sealing in [false, true] {

@@ -1,6 +1,7 @@
 import Bytes
 import HostFiles
 import SegmentLog
+import Synchronization
 import Testing
 
 /// The properties of a store, for comparing two stores.
@@ -54,6 +55,19 @@ private struct StoreState: Equatable {
       recovery: RecoveryOptions(trustedThrough: index.map(point))
     ) { visited.append($0.index) }
     return (StoreState(store), store.recoveryReport, visited)
+  }
+
+  @Test func `only an error of the disk makes recovery read a trusted segment again`() throws {
+    let system = try MemoryFileSystem.log(Self.batches, sealing: true)
+    let path = system.path(5)
+    system.state.withLock { $0.openErrors[path] = 5 }  // EIO
+    #expect(try opened(system, from: 20).visited.last == LogIndex(22))
+    system.state.withLock { $0.openErrors[path] = 24 }  // EMFILE
+    guard case .file(let error) = logError({ _ = try opened(system, from: 20) }) else {
+      Issue.record("the error was not reported")
+      return
+    }
+    #expect(error.errno == 24 && error.path == path)
   }
 
   @Test func `a log opened from a snapshot has the same state`() throws {

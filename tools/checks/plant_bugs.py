@@ -11,6 +11,7 @@ import contextlib
 import os
 import random
 import re
+import resource
 import signal
 import subprocess
 import sys
@@ -168,6 +169,9 @@ def main() -> int:
     for number in signal.SIGTERM, signal.SIGHUP:
         # An exception lets `planted` restore the file.
         signal.signal(number, signal.default_int_handler)
+    # A bug can make a loop allocate without end, which must not take all of the host's memory.
+    limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2
+    resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))
     print(f"Seed {options.seed}", flush=True)
     found: list[bool] = []
     for name in options.area or AREAS:
