@@ -4,7 +4,7 @@
 #   tools/test_slow.sh [GROUP]...   default: all, which takes hours on 2 cores
 #     optimized   all Swift tests, at their full sizes, and 500 new ledgers against the model
 #     debug     all Swift tests in a debug build
-#     worlds    2,000 simulated clusters with new seeds, and 1,000 clocks
+#     worlds    2,000 simulated clusters with new seeds, 1,000 clocks, and tools/checks/simulate.sh
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
 #     upgrade   a rolling upgrade from each release since 1.0.0
@@ -46,6 +46,7 @@ simulate() {
   local first=$(($(od -An -N4 -tu4 /dev/urandom)))
   "$SYNCPAY_BIN/syncpay-sim" --seeds "$first..$((first + 1999))"
   "$SYNCPAY_BIN/syncpay-sim" clocks --seeds 1..1000
+  tools/checks/simulate.sh
 }
 
 upgrade() {

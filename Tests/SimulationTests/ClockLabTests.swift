@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ClockLabTests {
   /// The default scenario of chrony's own tests, with its limits (ANCHORS, Time).
-  /// `tools/checks/simulate.sh` runs 1,000 seeds.
+  /// `tools/test_slow.sh worlds` runs 1,000 seeds.
   @Test(arguments: 1...3 as ClosedRange<UInt64>)
   func `a clock keeps chrony's limits, and every bound contains true time`(seed: UInt64) {
     var options = ClockLabOptions(seed: seed)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Simulates whole clusters: 150 fixed seeds, 50 new ones, and the canaries (deliberate bugs), each
-# of which must be found within 200 seeds. A failure prints its seed and writes a directory with its
-# files. SYNCPAY_BIN may name built programs.
+# Simulates whole clusters and clocks from fixed and from new seeds, and then the canaries (deliberate
+# bugs), each of which must be found within 200 seeds. A failure prints its seed and writes a directory
+# with its files. SYNCPAY_BIN may name built programs; optimized ones get more seeds.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -11,17 +11,20 @@ use_programs quick syncpay-sim
 bundles=${SYNCPAY_SIM_BUNDLES:-${TMPDIR:-/tmp}/syncpay-sim-failures}
 simulate() { "$BIN/syncpay-sim" --bundles "$bundles" "$@"; }
 
-say "Simulating 150 worlds with fixed seeds."
-simulate --seeds 1..150
-fresh=$(($(od -An -N4 -tu4 /dev/urandom)))
-say "Simulating 50 worlds with new seeds, from $fresh."
-simulate --seeds "$fresh..$((fresh + 49))"
+worlds=50 clocks=100
+if [[ $("$BIN/syncpay-sim" --version) == *' build]'* ]]; then worlds=15 clocks=20; fi
 
-say "Simulating 300 clocks with chrony's scenario and limits, and 300 in random scenarios."
+say "Simulating $((3 * worlds)) worlds with fixed seeds."
+simulate --seeds "1..$((3 * worlds))"
+fresh=$(($(od -An -N4 -tu4 /dev/urandom)))
+say "Simulating $worlds worlds with new seeds, from $fresh."
+simulate --seeds "$fresh..$((fresh + worlds - 1))"
+
+say "Simulating $((3 * clocks)) clocks with chrony's scenario and limits, and as many in random scenarios."
 simulate_clocks() { "$BIN/syncpay-sim" clocks "$@"; }
-simulate_clocks --seeds 1..200
-simulate_clocks --seeds 1..100 --servers 5 --false-servers 2
-simulate_clocks --seeds "$fresh..$((fresh + 299))" --world drawn
+simulate_clocks --seeds "1..$((2 * clocks))"
+simulate_clocks --seeds "1..$clocks" --servers 5 --false-servers 2
+simulate_clocks --seeds "$fresh..$((fresh + 3 * clocks - 1))" --world drawn
 
 for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplication-off \
   old-ids-forgotten wrong-file-searched ceiling-unchecked group-applied-in-part expired-early refunded-again \
