@@ -104,6 +104,20 @@ import Testing
       cluster.administer(.setPolicy(.overdraft, to: 0), at: other) == .refused(.inDoubt))
   }
 
+  @Test func `a follower that has lost its leader refuses a request, so that it can be retried`() {
+    let cluster = cluster(spare: 0)
+    cluster.heal()
+    let leader = cluster.leader!
+    let follower = cluster.initial.first { $0 != leader }!
+    cluster.isolate(leader)
+    #expect(cluster.boxes[follower]!.replica.raft.leader == leader)
+    #expect(cluster.administer(.remove(leader), at: follower) == .refused(.noLeader))
+    #expect(cluster.administer(.setPolicy(.overdraft, to: 0), at: follower) == .refused(.noLeader))
+    cluster.run(ticks: 200)
+    _ = cluster.administer(.remove(leader), at: follower)
+    #expect(!voters(cluster, at: follower).contains(leader.rawValue))
+  }
+
   @Test func `a follower that forwarded the leader's replacement answers from its own log`() {
     let cluster = cluster()
     let leader = cluster.leader!

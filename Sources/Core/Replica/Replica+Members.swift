@@ -23,6 +23,8 @@ extension Replica {
     if let result = resultWithoutLeader(request, leader: leader) {
       return answer(asker, result, into: &effects)
     }
+    // A request is forwarded only once, so without a connection it could only end in doubt.
+    guard !isDisconnected(leader) else { return answer(asker, .refused(.noLeader), into: &effects) }
     let context = operatorRequests.nextContext()
     let removal = PendingOperatorRequests.Removal(request, from: raft.membership)
     operatorRequests.add(asker, .leader(leader, context: context, removal), tick: tick)
@@ -209,8 +211,12 @@ extension Replica {
   /// Consensus notices a dead learner only after an election timeout; its connection ends sooner.
   private func requireRunningLearner(_ node: NodeID) throws(OperatorRefusal) {
     guard raft.membership.learners.contains(node) else { throw .notLearner }
-    let isLost = identities[node] != nil && levels.connected[node] == nil
-    guard !isLost else { throw .behind }
+    guard !isDisconnected(node) else { throw .behind }
+  }
+
+  /// Whether this node had a connection to the peer and has lost it.
+  private func isDisconnected(_ peer: NodeID) -> Bool {
+    identities[peer] != nil && levels.connected[peer] == nil
   }
 
   /// The change of members that gives a member a new evidence key.
