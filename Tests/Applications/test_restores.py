@@ -3,6 +3,7 @@
 import copy
 import datetime
 import random
+import re
 import shutil
 import signal
 from collections import Counter
@@ -55,6 +56,10 @@ class Hosts(Cluster):
     def save(self, *words):
         shutil.rmtree(self.directory / "backup", ignore_errors=True)
         self.syncpay("backup", "backup", *words, at=0)
+
+    def saved_numbers(self):
+        listed = self.syncpay("backup", "--list", "--members", "backup")
+        return [int(number) for number in re.findall(r"^(\d+)=", listed, re.MULTILINE)]
 
     def restore(self, n, *words, has_key=True):
         self.kill(n)
@@ -182,6 +187,21 @@ def test_a_node_that_merely_lags_catches_up(hosts):
     assert hosts.metric("restore_marks", 2) == 1
 
 
+def test_a_backup_lists_members_that_the_previous_voters_could_not_sign(hosts):
+    hosts.kill(2)
+    hosts.recover([0, 1], keys=[0])
+    hosts.pay("later")
+    hosts.keep_policy()
+    hosts.save()
+    assert hosts.saved_numbers() == [1, 2, 3]
+    (hosts.directory / "backup/succession").unlink()
+    assert hosts.saved_numbers() == [1, 2, 3]
+    hosts.save()
+    hosts.keep_keys()
+    hosts.recover([0, 1, 2], keys=[0, 1])
+    assert hosts.ask("/v1/operations/later", 2).is_success
+
+
 def test_a_forced_cluster_has_a_mark(hosts):
     for n in range(3):
         hosts.kill(n)
@@ -288,8 +308,7 @@ def test_rounds_of_disasters_agree_with_a_model(hosts, seed):
             hosts.keep_keys()
         state = ["--with-state"] * rng.randrange(2)
         hosts.save(*state)
-        listed = hosts.syncpay("backup", "--list", "--members", "backup").split()
-        assert [int(one.split("=")[0]) for one in listed] == sorted(hosts.numbers)
+        assert hosts.saved_numbers() == sorted(hosts.numbers)
 
         abandoned = copy.deepcopy(model)
         abandoned.pay(hosts, rng)

@@ -44,20 +44,15 @@ enum BackupList {
     let attached: AttachedBackups = AttachedBackups(patience: patience, salvages: true)
     if BucketURL.isMeant(by: path) { _ = try attached.attach(path, allowsDamage: true) }
     let files: BucketFiles<GivenFiles> = BucketFiles(GivenFiles(), with: attached)
-    let step: SuccessionStep?
-    do throws(AuditError) {
-      let end: FoundCheckpoint = try SignedCheckpoints.read(
-        "\(path)/\(BackupLayout.checkpointName)", under: nil, in: files)
-      step = try SignedCheckpoints.succession("\(path)/\(BackupLayout.successionName)", in: files)
-        .first { $0.members == end.checkpoint.members }
-    } catch {
+    let change: MembershipChange?
+    do throws(AuditError) { change = try lastChange(in: path, files) } catch {
       throw CommandFailure(.refused, error.description)
     }
-    guard let members = step?.change.members else {
+    guard let members = change?.members else {
       throw CommandFailure(
         .refused,
-        "the backup's last change of members is not signed. Find it in the output of"
-          + " 'syncpay-audit timeline --all'.")
+        "the backup's log does not contain the members that its checkpoint names. Check it with"
+          + " 'syncpay-audit verify'.")
     }
     for member in members {
       let json: JSONDocument = [
@@ -65,6 +60,28 @@ enum BackupList {
       ]
       let text: String = "\(member.id.rawValue)=\(member.peerAddress)"
       Terminal.data(format == .json ? json.description : text)
+    }
+  }
+
+  /// Returns the change of members that a backup's checkpoint names.
+  ///
+  /// The signed changes are tried first, because reading the log can take long. They lack the
+  /// newest change if the previous voters could not sign it, as after a restore without their keys.
+  private static func lastChange(in path: String, _ files: some LogFileSystem) throws(AuditError)
+    -> MembershipChange?
+  {
+    let end: LogCheckpoint = try SignedCheckpoints.read(
+      "\(path)/\(BackupLayout.checkpointName)", under: nil, in: files
+    ).checkpoint
+    let steps: [SuccessionStep]? = try? SignedCheckpoints.succession(
+      "\(path)/\(BackupLayout.successionName)", in: files)
+    if let step = steps?.first(where: { $0.members == end.members }) { return step.change }
+    Terminal.complain("note: the backup has no signed list of its members, so its log is read.")
+    let log = try AgreedLog([path], in: files)
+    guard let index = log.lastMemberChange(before: end.index.next) else { return nil }
+    return try log.withBatch(index) { header, records in
+      let found = MembersReference(sequence: header.firstSequence, record: records)
+      return found == end.members ? MembershipChange(firstOf: records) : nil
     }
   }
 
