@@ -11,6 +11,8 @@ from collections import Counter
 import pytest
 from conftest import BIN, Cluster, events, eventually, operate, payment, run, size
 from node_process import NodeProcess
+from stores import Bucket
+from test_buckets import Site
 from test_released import unpack_operations
 from test_retries import plain
 
@@ -187,13 +189,17 @@ def test_a_node_that_merely_lags_catches_up(hosts):
     assert hosts.metric("restore_marks", 2) == 1
 
 
-def test_a_backup_lists_members_that_the_previous_voters_could_not_sign(hosts):
+def test_a_backup_lists_members_that_the_previous_voters_could_not_sign(hosts, store):
     hosts.kill(2)
     hosts.recover([0, 1], keys=[0])
     hosts.pay("later")
     hosts.keep_policy()
     hosts.save()
     assert hosts.saved_numbers() == [1, 2, 3]
+    site = Site(hosts, Bucket(store))
+    site.back_up()
+    listed = site.run("syncpay", "backup", "--list", "--members", site.url)
+    assert f"3=127.0.0.1:{hosts.ports[5]}" in listed and "its log is read" in listed
     (hosts.directory / "backup/succession").unlink()
     assert hosts.saved_numbers() == [1, 2, 3]
     hosts.save()
