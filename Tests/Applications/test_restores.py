@@ -3,7 +3,6 @@
 import copy
 import datetime
 import random
-import re
 import shutil
 import signal
 from collections import Counter
@@ -61,7 +60,8 @@ class Hosts(Cluster):
 
     def saved_numbers(self):
         listed = self.syncpay("backup", "--list", "--members", "backup")
-        return [int(number) for number in re.findall(r"^(\d+)=", listed, re.MULTILINE)]
+        lines = [line for line in listed.splitlines() if "its log is read" not in line]
+        return [int(line.split("=")[0]) for line in lines]
 
     def restore(self, n, *words, has_key=True):
         self.kill(n)
