@@ -127,6 +127,41 @@ import Testing
     #expect(cluster.withLedger(sender) { $0.balance(of: Array("bob".utf8), .usd) } == 1000)
   }
 
+  @Test func `a retry is not refused because another payment with its ID is pending`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 21)
+    let leader = try #require(cluster.runUntilLed())
+    let behind = try #require(cluster.ids.first { $0 != leader })
+    cluster.run(ticks: 20)
+    cluster.severed = [[leader, behind], [behind, leader]]
+    let paid = cluster.submit(draft(1, cents: 1000), at: leader)
+    cluster.run(ticks: 5)
+    let other = cluster.submit(draft(1, cents: 2000), at: behind)
+    let retry = cluster.submit(draft(1, cents: 1000), at: behind)
+    cluster.severed = []
+    cluster.run(ticks: 300)
+    guard case .applied(let sequence, _, _) = cluster.settled[paid],
+      case .refused(.idReused) = cluster.settled[other],
+      case .duplicate(of: sequence) = cluster.settled[retry]
+    else {
+      Issue.record("\([paid, other, retry].map { cluster.settled[$0] })")
+      return
+    }
+    #expect(cluster.withLedger(behind) { $0.balance(of: Array("bob".utf8), .usd) } == 1000)
+  }
+
+  @Test func `a pending payment that is never logged does not use up its ID`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 21)
+    let leader = try #require(cluster.runUntilLed())
+    let alone = try #require(cluster.ids.first { $0 != leader })
+    cluster.run(ticks: 20)
+    cluster.isolate(alone)
+    let tokens = [1000, 2000, 2000].map { cluster.submit(draft(1, cents: $0), at: alone) }
+    #expect(cluster.isPending(draft(1).id, at: alone))
+    cluster.run(ticks: 2000)
+    for token in tokens { #expect(cluster.settled[token]?.isOutcome == false) }
+    #expect(cluster.boxes[alone]!.replica.pendingRecords.isEmpty)
+  }
+
   @Test func `the same payment sent again gets the sequence of the first one`() throws {
     let (cluster, sender) = clusterWithDoubt()
     let token = cluster.submit(draft(1, cents: 1000), at: sender)

@@ -20,13 +20,10 @@ extension Replica {
     // Only a payment that was sent alone is looked up.
     var isNew = records.identity == nil
     if let identity = records.identity {
-      if let waiting = pendingRecords[identity.id] {
-        if waiting.identity?.fingerprint == identity.fingerprint {
-          pendingRecords.join(identity.id, token: submission.token)
-        } else {
-          answer([.refused(.idReused)])
-        }
-        return
+      // A pending payment with other contents is no reason to refuse this one. It may never be
+      // logged, and this one may be the retry of a payment that the log already has.
+      if pendingRecords[identity.id]?.identity?.fingerprint == identity.fingerprint {
+        return pendingRecords.join(identity.id, token: submission.token)
       }
       switch recorded(identity) {
       case .known(let result):

@@ -14,7 +14,7 @@ import Raft
 struct PendingRecords {
   /// Records that a client sent together, and the submissions that wait for their results.
   struct Pending {
-    /// For a payment that was sent alone.
+    /// For a payment that was sent alone, unless another one with its ID was pending then.
     let identity: SubmittedRecords.Identity?
     /// The stamp of the first record. Each further one has the next hybrid time.
     let stamp: Stamp
@@ -135,21 +135,21 @@ struct PendingRecords {
       id, in: slots.compactMap { $0.pending?.identity == nil ? $0.pending?.records : nil })
   }
 
-  /// Adds records. Precondition: the ID of a single payment is not pending, and the stamp is later
-  /// than all before. `stamped`: the records with that stamp.
+  /// Adds records. Precondition: the stamp is later than all before. `stamped`: the records with
+  /// that stamp. A single payment whose ID is already pending is kept like a list of one record.
   mutating func add(
     _ submission: Submission, stamp: Stamp, stamped: [UInt8], isNew: Bool, tick: Int
   ) {
     let records = submission.records
-    if let id = records.identity?.id {
-      precondition(numbers[id] == nil)
-      numbers[id] = firstNumber + slots.count
+    let identity: SubmittedRecords.Identity? = records.identity.flatMap {
+      numbers[$0.id] == nil ? $0 : nil
     }
+    if let identity { numbers[identity.id] = firstNumber + slots.count }
     slots.append(
       Slot(
         hybrid: stamp.hybrid, count: records.count,
         pending: Pending(
-          identity: records.identity, stamp: stamp, records: stamped,
+          identity: identity, stamp: stamp, records: stamped,
           count: records.count, tokens: [submission.token], takenTick: tick,
           isNew: isNew, openCount: records.count,
           decisions: submission.wantsEntries ? [] : nil)))
