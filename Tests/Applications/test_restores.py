@@ -200,6 +200,9 @@ def test_a_backup_lists_members_that_the_previous_voters_could_not_sign(hosts, s
     site.back_up()
     listed = site.run("syncpay", "backup", "--list", "--members", site.url)
     assert f"3=127.0.0.1:{hosts.ports[5]}" in listed and "its log is read" in listed
+    (hosts.directory / "backup/succession").write_text("damaged\n")
+    listed = hosts.syncpay("backup", "--list", "--members", "backup")
+    assert "note: backup/succession: " in listed and f"3=127.0.0.1:{hosts.ports[5]}" in listed
     (hosts.directory / "backup/succession").unlink()
     assert hosts.saved_numbers() == [1, 2, 3]
     hosts.save()

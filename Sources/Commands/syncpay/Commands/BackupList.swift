@@ -73,9 +73,13 @@ enum BackupList {
     let end: LogCheckpoint = try SignedCheckpoints.read(
       "\(path)/\(BackupLayout.checkpointName)", under: nil, in: files
     ).checkpoint
-    let steps: [SuccessionStep]? = try? SignedCheckpoints.succession(
-      "\(path)/\(BackupLayout.successionName)", in: files)
-    if let step = steps?.first(where: { $0.members == end.members }) { return step.change }
+    let signed: String = "\(path)/\(BackupLayout.successionName)"
+    do throws(AuditError) {
+      let steps: [SuccessionStep] = try SignedCheckpoints.succession(signed, in: files)
+      if let step = steps.first(where: { $0.members == end.members }) { return step.change }
+    } catch {
+      if (try? files.open(signed, .read)) != nil { Terminal.complain("note: \(error.description)") }
+    }
     Terminal.complain("note: the backup has no signed list of its members, so its log is read.")
     let log = try AgreedLog([path], in: files)
     guard let index = log.lastMemberChange(before: end.index.next) else { return nil }
