@@ -10,7 +10,7 @@ from http.client import HTTPConnection
 from urllib.parse import quote
 
 import pytest
-from conftest import eventually, group, operate, payment
+from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
 
 
 def plant(http):
@@ -207,3 +207,14 @@ def test_a_follower_that_lags_goes_by_the_newest_keys_and_rules(guarded):
         *single, [operation], [plain] = lagging(nodes, nodes.keys["admin"], changes, requests)
         assert [one["code"] for one in single] == ["applied"] * 3 + ["api_key_invalid"]
         assert operation["code"] == "applied" and plain["status"] == "success"
+
+
+def test_a_backup_warns_if_its_key_may_not_report_it(guarded, tmp_path):
+    node = guarded()
+    for role in "audit", "backup":
+        assert "no backup was reported" in node.admin("doctor")
+        url = str(node.client(role, role).base_url)
+        given = ENVIRONMENT | {"SYNCPAY_API_KEY": node.keys[role]}
+        said = run(f"{BIN}/syncpay", "backup", tmp_path / role, "--node", url, env=given)
+        assert ("needs the role 'backup'" in said) == (role == "audit")
+    assert "no backup was reported" not in node.admin("doctor")

@@ -223,9 +223,15 @@ struct BackupCommand: OperatorCommand {
         "warning: \(leaders.joined(separator: " and ")) are each a leader, and this backup "
           + "has the ledger of only one. Run syncpay doctor.")
     }
+    var isForbidden: Bool = false
     for node in nodes {
-      _ = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))
+      let answer = try? await client.send(.post("/v1/backups", [:]), to: node, within: .seconds(2))
+      if answer?.status == 403 { isForbidden = true }
     }
+    guard isForbidden else { return }
+    Terminal.complain(
+      "warning: the backup is complete, but reporting it to the nodes needs the role 'backup'. "
+        + "Their metrics and syncpay doctor do not know of it.")
   }
 
   private static func policy(_ path: String) throws(CommandFailure) -> String {
