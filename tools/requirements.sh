@@ -20,7 +20,7 @@ declare -A system_packages=(
     /usr/share/zoneinfo/Europe/Berlin:tzdata'
   [spark]='java:default-jre-headless'
   [deployment]='systemd-analyze:systemd'
-  [images]='buildah:buildah curl:curl debootstrap:debootstrap lintian:lintian strace:strace ip:iproute2'
+  [images]='buildah:buildah curl:curl debootstrap:debootstrap lintian:lintian strace:strace ip:iproute2 pkill:procps'
   [console]='chromium:chromium /usr/share/fonts/truetype/dejavu:fonts-dejavu-core'
   [chaos]='/usr/lib/*/faketime/libfaketime.so.1:libfaketime ip:iproute2'
 )

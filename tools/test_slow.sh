@@ -22,7 +22,7 @@ usage() { sed -n '2,18s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
 all=(optimized debug worlds chaos fuzz upgrade applications released gateway clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
-  [[ " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
+  [[ $check != *" "* && " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
 done
 [ $# -gt 0 ] || set -- "${all[@]}"
 

@@ -20,9 +20,7 @@ jobs:
         with: {persist-credentials: false}
       # A source test keeps the version of the Python package equal to that of all other parts.
       - name: The tag names this version
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          grep -Fx "version = \"${version%%-*}\"" tools/python/pyproject.toml
+        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" tools/python/pyproject.toml
       # In Debian 12, whose C library decides where the programs run. The tests and the packages
       # share the optimized build.
       - run: >-

@@ -31,6 +31,19 @@ def test_slow_checks_share_one_build_and_continue_after_a_failure(tmp_path):
     assert "BUILD release" in run(*slow, "clients")
 
 
+@pytest.mark.parametrize("group", ["", "nothing", "upgrade applications"])
+def test_an_unknown_group_of_slow_checks_is_refused(group):
+    assert "default: all" in run(ROOT / "tools/test_slow.sh", group, status=64)
+
+
+@pytest.mark.parametrize(("suffix", "status"), [("", 0), ("-rc1", 1), ("1", 1)])
+def test_a_release_needs_a_tag_with_exactly_the_programs_version(suffix, status):
+    workflow = (ROOT / ".github/workflows/release.yml").read_text()
+    step = workflow.partition("The tag names this version\n")[2].splitlines()[0].partition(": ")[2]
+    tag = "v" + run(f"{BIN}/syncpayd", "--version").split()[1] + suffix
+    run("bash", "-ec", step, cwd=ROOT, env=ENVIRONMENT | {"GITHUB_REF_NAME": tag}, status=status)
+
+
 def test_a_skip_without_an_allowed_reason_fails_in_ci(tmp_path):
     (tmp_path / "test_skips.py").write_text(
         "import pytest\n"
