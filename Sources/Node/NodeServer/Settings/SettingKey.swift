@@ -187,8 +187,9 @@ extension SettingKey {
   static let adminSocket = SettingKey(
     "admin.socket", .text(default: ""),
     "Path of a Unix socket for changes of members, leader and rules. With it, the HTTP listener"
-      + " accepts them only from principals whose rules allow it, and the socket's file permissions"
-      + " decide who may make them there. Empty: the HTTP listener accepts them from everybody.")
+      + " accepts them only if authentication is required, from principals whose rules allow it,"
+      + " and the socket's file permissions decide who may make them there. Empty: the HTTP"
+      + " listener accepts them from everybody.")
   static let paymentUnitsMax = SettingKey(
     "payment.amount_max", .integer(default: 1_000_000, 1...900_000_000_000_000),
     "Maximum amount of one payment, in whole currency units.")
