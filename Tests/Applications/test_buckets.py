@@ -478,26 +478,30 @@ def test_under_load_the_reported_lag_is_true_through_every_failure(site, store):
 def test_requests_grow_with_what_is_new(site, store):
     s = site()
     s.cluster.fill(20)
+
+    def batches():
+        return int(s.cluster.ask("/status?consistency=linearizable").json()["commit_index"])
+
     with proxy(store) as seen:
 
-        def backs_up_twice_without_a_new_event():
-            """A node logs events about its clock at any time."""
-            s.url, before = Bucket(store).url, s.sequence()
+        def backs_up_twice_without_a_new_batch():
+            """At any time, a node may log an event about its clock, or add an empty batch."""
+            s.url, before = Bucket(store).url, batches()
             s.back_up()
             seen.requests.clear()
             s.back_up(AWS_ENDPOINT_URL=seen.url)
-            return s.sequence() == before
+            return batches() == before and before
 
-        eventually(backs_up_twice_without_a_new_event)
+        before = eventually(backs_up_twice_without_a_new_batch)
         assert [one.command for one in seen.requests] == ["GET"] * 7
         follower = s.follow(AWS_ENDPOINT_URL=seen.url)
-        before = eventually(follower.sequence)
+        eventually(follower.sequence)
         seen.requests.clear()
         for round in range(2):
             s.cluster.pay(f"p{round}")
             eventually(lambda: follower.sequence() == s.sequence())
         commands = [one.command for one in seen.requests]
-        puts, new = commands.count("PUT"), s.sequence() - before
+        puts, new = commands.count("PUT"), batches() - before
         assert 4 <= puts <= 2 * new + 1 and len(commands) <= puts + 2 * new
 
 
