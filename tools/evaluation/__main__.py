@@ -1,6 +1,6 @@
 """Measures on this machine, and writes the tables and plots of Benchmarks.md.
 
-A whole run takes about two hours, and also writes the figures of README.md. Chosen
+A whole run takes one to two hours, and also writes the figures of README.md. Chosen
 sections and a comparison are only printed, so the page always has the figures of one run.
 Exit status: 0; 1 if something could not be measured, and then no page is changed; 2 for usage.
 """
