@@ -255,6 +255,27 @@ func `intervals that share one nanosecond are in one group`(distance: Int64, cou
   #expect(shown == [1] && summary.reorderedCount == 2)
 }
 
+@Test func `events that are certainly behind the limit are not held`() throws {
+  var cluster = TestCluster(clocks: TestCluster.plainClocks)
+  let payments = try (0..<50).map { try cluster.payment(1, at: TestCluster.start + $0, "p\($0)") }
+  try cluster.append(payments)
+  try cluster.writeAll()
+  let (shown, summary) = try sequences(cluster) { $0.limit = 3 }
+  #expect(shown == [1, 2, 3] && summary.hasMore)
+  #expect(summary.heldCountMax <= 4)
+}
+
+@Test func `a new era follows the old one, whose late events keep their places`() {
+  var scale = ContinuousHybridTime()
+  let times: [(era: UInt32, wall: Int64)] = [
+    (0, 1000), (1, 10), (0, 990), (1, 20), (2, 5), (1, 15), (2, 6), (3, 5000),
+  ]
+  let positions = times.map {
+    scale.position(HybridTimestamp(era: $0.era, wallNanoseconds: $0.wall, logical: 0))
+  }
+  #expect(positions == [1000, 1001, 990, 1011, 1012, 1006, 1013, 5000])
+}
+
 /// The logs that an auditor may give: duplicate, empty, damaged, or of an idle node.
 @Test func `duplicate, empty, damaged and idle logs are noted and change no timeline`() throws {
   var cluster = TestCluster(clocks: TestCluster.plainClocks, seed: 4)

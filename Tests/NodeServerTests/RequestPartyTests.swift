@@ -24,6 +24,19 @@ import Testing
     #expect(!reader.covers(decided(by: "shop", expired: StepID(EventSequence(1), member: 0))))
   }
 
+  @Test(arguments: [
+    ("shop/a", "bank", true), ("bank", "shop/a", true), ("bank", "other", false),
+  ])
+  func `a client sees a step from or to one of its accounts`(
+    sender: String, receiver: String, isSeen: Bool
+  ) throws {
+    let step = NamedEntry(
+      Entry(sums: AccountSums(), sequence: EventSequence(1), minorUnits: 1, side: .debit),
+      sender: AccountKey(name: Array(sender.utf8), currency: .usd),
+      receiver: AccountKey(name: Array(receiver.utf8), currency: .usd))
+    #expect(try party("read:events=shop/").covers(step) == isSeen)
+  }
+
   @Test func `a refusal says which role is missing, and for what`() throws {
     let table: [(OperationRight, String)] = [
       (.init(role: .pay, account: Array("a".utf8), field: "sender"), "pay for the sender"),

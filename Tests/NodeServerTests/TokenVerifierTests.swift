@@ -119,6 +119,17 @@ import Testing
     #expect(await Self.refusal(verifier, token, end...end + 100) == .expired)
   }
 
+  @Test func `a token is valid when a possible time is at its start`() async throws {
+    let provider = Provider()
+    defer { unlink(provider.file) }
+    try provider.publish()
+    let verifier = try await provider.verifier()
+    let start = Self.now
+    let token = try provider.token(#"{"alg":"EdDSA","kid":"a"}"#, ["nbf": start])
+    #expect(await Self.refusal(verifier, token, start - 100...start - 1) == .notYetValid)
+    #expect(await Self.refusal(verifier, token, start - 100...start) == nil)
+  }
+
   @Test func `new keys replace the old ones, and unusable files change nothing`() async throws {
     let provider = Provider()
     defer { unlink(provider.file) }
