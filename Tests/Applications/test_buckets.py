@@ -57,8 +57,14 @@ class Site:
         listed = self.run("syncpay", "backup", "--list", self.url, "--format=json")
         return [json.loads(line) for line in listed.splitlines()]
 
+    def status(self):
+        return self.cluster.ask("/status?consistency=linearizable").json()
+
     def sequence(self):
-        return int(self.cluster.ask("/status?consistency=linearizable").json()["last_sequence"])
+        return int(self.status()["last_sequence"])
+
+    def batches(self):
+        return int(self.status()["commit_index"])
 
     def follow(self, *words, **variables):
         path = self.cluster.directory / f"follower{len(self.followers)}.log"
@@ -478,19 +484,15 @@ def test_under_load_the_reported_lag_is_true_through_every_failure(site, store):
 def test_requests_grow_with_what_is_new(site, store):
     s = site()
     s.cluster.fill(20)
-
-    def batches():
-        return int(s.cluster.ask("/status?consistency=linearizable").json()["commit_index"])
-
     with proxy(store) as seen:
 
         def backs_up_twice_without_a_new_batch():
             """At any time, a node may log an event about its clock, or add an empty batch."""
-            s.url, before = Bucket(store).url, batches()
+            s.url, before = Bucket(store).url, s.batches()
             s.back_up()
             seen.requests.clear()
             s.back_up(AWS_ENDPOINT_URL=seen.url)
-            return batches() == before and before
+            return s.batches() == before and before
 
         before = eventually(backs_up_twice_without_a_new_batch)
         assert [one.command for one in seen.requests] == ["GET"] * 7
@@ -501,7 +503,7 @@ def test_requests_grow_with_what_is_new(site, store):
             s.cluster.pay(f"p{round}")
             eventually(lambda: follower.sequence() == s.sequence())
         commands = [one.command for one in seen.requests]
-        puts, new = commands.count("PUT"), batches() - before
+        puts, new = commands.count("PUT"), s.batches() - before
         assert 4 <= puts <= 2 * new + 1 and len(commands) <= puts + 2 * new
 
 
