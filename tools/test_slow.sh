@@ -51,7 +51,7 @@ simulate() {
 
 upgrade() {
   local commit status=0
-  for commit in 9c4771c7 d4bd6a75 484cbf6a d0bd516b f1c1077d; do
+  for commit in ca59430c 9c4771c7 d4bd6a75 484cbf6a d0bd516b f1c1077d; do
     SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/upgrade_test.sh "$commit" || status=1
   done
   return "$status"

@@ -185,7 +185,7 @@ def unpack_operations(commit, directory):
         archive.extractall(directory, filter="data")
 
 
-@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7"])
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c"])
 @pytest.mark.parametrize(
     "removed", [[], pytest.param(["snapshots", "ids", "results", "index"], marks=pytest.mark.slow)]
 )
@@ -221,7 +221,7 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
         )
 
 
-@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7"])
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c"])
 def test_the_snapshot_of_a_release_serves_as_a_saved_state(commit, start, tmp_path):
     unpack_operations(commit, tmp_path)
     (tmp_path / "n1").rename(tmp_path / "node0")
@@ -237,15 +237,16 @@ def test_the_snapshot_of_a_release_serves_as_a_saved_state(commit, start, tmp_pa
         assert "equals a replay" in command("syncpay-audit", "verify", directory)
 
 
-def test_the_saved_state_of_a_release_restores(tmp_path):
-    unpack_operations("9c4771c7", tmp_path)
+@pytest.mark.parametrize("commit", ["9c4771c7", "ca59430c"])
+def test_the_saved_state_of_a_release_restores(commit, tmp_path):
+    unpack_operations(commit, tmp_path)
     words = "restore", "backup", "--data=restored", "--number=1", "--policy=trusted.txt"
     assert "from the saved state" in run(f"{BIN}/syncpay", *words, "--with-state", cwd=tmp_path)
     words = "verify", "restored", "--with-state"
     assert "equals a replay" in run(f"{BIN}/syncpay-audit", *words, cwd=tmp_path)
 
 
-@pytest.mark.parametrize("commit", ["d4bd6a75", "9c4771c7"])
+@pytest.mark.parametrize("commit", ["d4bd6a75", "9c4771c7", "ca59430c"])
 def test_the_bucket_of_a_release_verifies_and_restores(commit, store, tmp_path):
     unpack_operations(commit, tmp_path)
     bucket, objects = Bucket(store, prefix="ledger"), tmp_path / "bucket"

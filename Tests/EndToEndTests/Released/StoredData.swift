@@ -8,7 +8,9 @@ struct StoredData {
   static let folder = URL(fileURLWithPath: #filePath).appending(path: "../../../../data")
     .standardized.path
   /// The commits of the releases.
-  static let releases = ["c65e216", "f1c1077d", "d0bd516b", "484cbf6a", "d4bd6a75", "9c4771c7"]
+  static let releases = [
+    "c65e216", "f1c1077d", "d0bd516b", "484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c",
+  ]
 
   let cluster: Cluster
   let expected: JSON
