@@ -63,6 +63,15 @@ def run(*command, status=0, **options):
     return done.stdout + done.stderr
 
 
+def sockets(process="self"):
+    """The names of a process's sockets."""
+    names = set()
+    for path in Path(f"/proc/{process}/fd").iterdir():
+        with contextlib.suppress(OSError):
+            names.add(os.readlink(path))
+    return {name for name in names if name.startswith("socket:")}
+
+
 def size(full, quick):
     """The size of a slow test: the full one with optimized programs, as tools/test_slow.sh has."""
     return quick if " build]" in run(f"{BIN}/syncpayd", "--version") else full

@@ -10,7 +10,9 @@ from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
 from . import sending
+from .addresses import target_of
 from .answers import Account, Entry, Event, Sums, Trial
+from .attempts import Call, Listing, Message, Reply, T
 from .errors import Refused, SyncpayError, Unproven
 from .nodes import Nodes
 from .operations import Amount, Day, Operation, _exact, day_text
@@ -27,7 +29,6 @@ from .reports import (
     TrialBalance,
     TrialBalanceRow,
 )
-from .transport import Call, Listing, Reply, T
 from .values import UNREADABLE, Fields, exact
 
 # How long a node waits for an event. A node that hangs is left a little later.
@@ -44,7 +45,7 @@ def _having(part: str, text: object) -> str:
 
 
 def _segment(text: str) -> str:
-    """Text as one part of a path. Dots too: httpx would resolve `..`."""
+    """Text as one part of a path. Dots too, because `..` would be resolved."""
     return quote(text, safe="").replace(".", "%2E")
 
 
@@ -128,7 +129,7 @@ class Calls:
     def dry_run_all(self, operations: Iterable[Operation]) -> Call[list[Trial | Refused]]:
         """The same for operations that are applied in order. They must fit into one request."""
         lines = list(map(sending.as_line, operations))
-        request = sending.request_for(lines) | {"params": {"dry_run": "true"}}
+        request = sending.request_for(lines, "?dry_run=true")
 
         trials: list[Trial | Refused] = []
 
@@ -153,7 +154,7 @@ class Calls:
     def _read(self, path: str, query: Fields, read: Callable[[Any], T]) -> Call[T]:
         """An answer that `read` does not understand counts as none."""
         given = {name: value for name, value in query.items() if value is not None}
-        request = {"method": "GET", "path": path, "params": given or None}
+        request = Message(target_of(path, given))
         values: list[T] = []
 
         def is_final(reply: Reply) -> bool:

@@ -5,11 +5,10 @@ import ssl
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, Self
 
-import httpx
-
+from .attempts import Call, Listing, T
 from .calls import Calls
 from .nodes import Nodes
-from .transport import Awaiting, Blocking, Call, Listing, T
+from .transport import Awaiting, Blocking
 
 P = ParamSpec("P")
 
@@ -85,11 +84,11 @@ class Client(_Base):
     """
 
     def _connect(self, tls: ssl.SSLContext) -> None:
-        self._connections = Blocking(httpx.Client, tls)
+        self._connections = Blocking(tls)
 
     def close(self) -> None:
         """Closes all connections."""
-        self._connections.http.close()
+        self._connections.pool.close()
 
     def __enter__(self) -> Self:
         return self
@@ -126,17 +125,17 @@ class Client(_Base):
 
 
 class AsyncClient(_Base):
-    """The same as Client, for the tasks of one event loop of asyncio.
+    """The same as Client, for the tasks of asyncio. It works in one event loop after another.
 
     An operation whose task is cancelled may have been applied.
     """
 
     def _connect(self, tls: ssl.SSLContext) -> None:
-        self._connections = Awaiting(httpx.AsyncClient, tls)
+        self._connections = Awaiting(tls)
 
     async def aclose(self) -> None:
         """Closes all connections."""
-        await self._connections.http.aclose()
+        self._connections.pool.close()
 
     async def __aenter__(self) -> Self:
         return self

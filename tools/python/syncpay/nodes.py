@@ -1,58 +1,32 @@
 """The nodes of one cluster, and the tries of a request."""
 
-import contextlib
-import ipaddress
 import random
 import re
 import time
 from collections.abc import Callable, Sequence
-from typing import Any
 
-import httpx
-
+from .addresses import address_of, node_url, without_passwords
+from .attempts import Call, Message, Reply, Request
 from .errors import Refused, Unavailable
-from .transport import Call, Reply, Request
 from .values import UNREADABLE, Fields
 
 # A little more than a node takes to say that an outcome is unknown.
 TRY_SECONDS = 4.0
-
-
-def _is_loopback(url: str) -> bool:
-    host = httpx.URL(url).host
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
-
-
-def _without_passwords(text: str) -> str:
-    """Text with URLs, fit for a message."""
-    return re.sub(r"^([a-z]+://)?.*@", r"\1", text, flags=re.DOTALL)
+_AGENT = "User-Agent", "syncpay-python"
 
 
 def _authorization(key: str) -> str:
-    # A key from a file ends with a line break. Errors of httpx would quote the header.
+    # A key from a file ends with a line break. Errors of h11 would quote the header.
     if not re.fullmatch(r"[!-~]+", key.strip()):
         raise ValueError("the key has a space, or a character that is not ASCII")
     return "Bearer " + key.strip()
-
-
-def _url(text: str) -> str:
-    url = (text if "://" in text else "http://" + text).rstrip("/")
-    # The errors of httpx would quote a password that has a slash.
-    with contextlib.suppress(httpx.InvalidURL):
-        parts = httpx.URL(url)
-        if parts.scheme in ("http", "https") and parts.host and b"@" not in parts.raw_path:
-            return url
-    raise ValueError(f"{_without_passwords(text)!r} is not a node's URL; write http://HOST:PORT")
 
 
 class Nodes:
     """Finds the members, and sends nothing to an address before it has shown its cluster."""
 
     def __init__(self, seeds: Sequence[str], key: str | Callable[[], str] | None) -> None:
-        self.urls = [_url(seed) for seed in seeds]
+        self.urls = [node_url(seed) for seed in seeds]
         if not self.urls:
             raise ValueError("give the URL of at least one node")
         if key and isinstance(key, str):
@@ -64,20 +38,24 @@ class Nodes:
         # Requests name it, and a node of another ledger refuses them.
         self.ledger: str | None = None
 
-    def _request(
-        self, url: str, silence: float, deadline: float, path: str, **options: Any
-    ) -> Request:
+    def _request(self, url: str, silence: float, deadline: float, message: Message) -> Request:
         key = self.key() if callable(self.key) else self.key
-        headers = {"Content-Type": "application/json"}
-        if key and (url.startswith("https:") or not self.is_secret):
-            headers["Authorization"] = _authorization(key)
+        address = address_of(url)
+        headers = [("Host", address.authority), ("Accept-Encoding", "gzip, deflate"), _AGENT]
+        if message.body:
+            length = str(len(message.body))
+            headers += ("Content-Type", "application/json"), ("Content-Length", length)
+        if address.basic:
+            headers.append(("Authorization", address.basic))
+        elif key and (address.is_secure or not self.is_secret):
+            headers.append(("Authorization", _authorization(key)))
         if self.ledger:
-            headers["Syncpay-Ledger"] = self.ledger
-        return Request(silence, deadline, {"url": url + path, "headers": headers, **options})
+            headers.append(("Syncpay-Ledger", self.ledger))
+        return Request(address, message, silence, deadline, headers)
 
     def _confirm(self, url: str, silence: float, deadline: float) -> Call[Reply | None]:
         """Learns the members from a node. Returns the failure if it is none of this cluster."""
-        reply = yield self._request(url, silence, deadline, "/v1/members", method="GET")
+        reply = yield self._request(url, silence, deadline, Message("/v1/members"))
         reply.may_have_recorded = False
         if reply.status != 200:
             return reply
@@ -98,9 +76,9 @@ class Nodes:
         if self.ledger or "ledger" not in body:
             self.confirmed |= {url}
         for member in body["members"]:
-            found = _url(member["client"]) if member["client"] else url
+            found = node_url(member["client"]) if member["client"] else url
             is_safe = found.startswith("https:") or not self.is_secret
-            is_reachable = _is_loopback(url) or not _is_loopback(found)
+            is_reachable = address_of(url).is_loopback or not address_of(found).is_loopback
             if found not in self.urls and is_safe and is_reachable:
                 self.urls = [*self.urls, found]
         return None
@@ -113,7 +91,7 @@ class Nodes:
     def ask(
         self,
         seconds: float,
-        request: Callable[[], dict[str, Any]],
+        request: Callable[[], Message],
         is_final: Callable[[Reply], bool],
         wait: float = 0,
         refuses_others: bool = False,
@@ -140,7 +118,7 @@ class Nodes:
                         reply = yield from self._confirm(url, silence, deadline)
                     if reply is None:
                         is_waiting = wait > 0
-                        reply = yield self._request(url, silence + wait, deadline, **request())
+                        reply = yield self._request(url, silence + wait, deadline, request())
                         if is_final(reply):
                             return reply
                 except GeneratorExit:
@@ -151,7 +129,7 @@ class Nodes:
                         self._demote(url)
                     raise
                 reply.raise_refusal()
-                causes[_without_passwords(url)] = reply.cause
+                causes[without_passwords(url)] = reply.cause
                 self._demote(url)
                 retry_after = max(retry_after, reply.retry_after)
                 is_other_ledger = is_other_ledger and reply.is_other_ledger

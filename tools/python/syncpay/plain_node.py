@@ -9,11 +9,9 @@ import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-import httpx
-
+from .control import FAILURES, START_SECONDS, request
 from .programs import find_program
 
-START_SECONDS = 60
 GUARD = 'exec >/dev/null 2>&1; read -r _; kill -9 "$1"; command -p rm -rf "$2"'
 
 
@@ -73,12 +71,11 @@ def _start(
 
 def _becomes_ready(node: "subprocess.Popen[bytes]", url: str, name: str) -> bool:
     deadline = time.monotonic() + START_SECONDS
-    # This process has started the node, so its certificate needs no check.
-    with httpx.Client(base_url=url, trust_env=False, verify=False) as http:
-        while node.poll() is None and time.monotonic() < deadline:
-            with contextlib.suppress(httpx.TransportError):
-                # Neither route needs a key. The name shows that no other node has taken the port.
-                if http.get("/readyz").is_success and name in http.get("/metrics").text:
-                    return True
-            time.sleep(0.01)
+    while node.poll() is None and time.monotonic() < deadline:
+        with contextlib.suppress(*FAILURES):
+            # Neither route needs a key. The name shows that no other node has taken the port.
+            status, _ = request(url, "/readyz", is_trusted=True)
+            if status == 200 and name in request(url, "/metrics", is_trusted=True)[1]:
+                return True
+        time.sleep(0.01)
     return False

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 
 from . import classifier
 from .answers import Event
+from .attempts import Call, Message, Reply, T
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable
 from .nodes import Nodes
 from .operations import Operation
-from .transport import Call, Reply, T
 from .values import UNREADABLE, Fields
 
 # Most operations and bytes in one request. nginx takes 1 MiB by default.
@@ -56,10 +56,9 @@ def as_line(operation: Operation) -> Line:
     return Line(operation.id, fields.get("type", ""), json.dumps(fields))
 
 
-def request_for(lines: Iterable[Line], entries: bool = True) -> Fields:
-    body = "[" + ",".join(line.json for line in lines) + "]"
-    query = "" if entries else "?entries=false"
-    return {"method": "POST", "path": "/v1/operations" + query, "content": body}
+def request_for(lines: Iterable[Line], query: str = "") -> Message:
+    body = "[" + ",".join([line.json for line in lines]) + "]"
+    return Message("/v1/operations" + query, body.encode())
 
 
 def items_about(
@@ -142,8 +141,9 @@ def _send(nodes: Nodes, seconds: float, lines: list[Line], entries: bool) -> Cal
         lines[:] = [line for line in lines if line.outcome is None]
         return not lines
 
+    query = "" if entries else "?entries=false"
     try:
-        yield from nodes.ask(seconds, lambda: request_for(lines, entries), take)
+        yield from nodes.ask(seconds, lambda: request_for(lines, query), take)
     except Refused as error:
         # One operation may spoil a list's JSON, and a node or a proxy may take shorter ones.
         if error.status not in (400, 413):

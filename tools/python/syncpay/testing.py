@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import json
 import os
 import socket
 import subprocess
@@ -10,10 +11,10 @@ from collections.abc import Iterator, Mapping
 from datetime import date, datetime, timedelta
 from time import monotonic, sleep
 from typing import Any
+from urllib.parse import urlsplit
 
-import httpx
-
-from .plain_node import START_SECONDS, plain_node, setting_flags
+from .control import FAILURES, request
+from .plain_node import plain_node, setting_flags
 from .programs import find_program
 
 TURN_SECONDS = 600
@@ -115,7 +116,7 @@ def _turn(url: str) -> Iterator[None]:
     The lock is the UDP port with the sandbox's port number, as in the Go and TypeScript clients.
     The kernel releases it if the process is killed.
     """
-    port, deadline = max(httpx.URL(url).port or 0, 1024), monotonic() + TURN_SECONDS
+    port, deadline = max(urlsplit(url).port or 0, 1024), monotonic() + TURN_SECONDS
     with socket.socket(type=socket.SOCK_DGRAM) as lock:
         # A forked worker may outlive its test, and must not keep the lock.
         if hasattr(os, "register_at_fork"):
@@ -137,17 +138,15 @@ def _text(time: datetime | date | str) -> str:
 
 def _post(url: str, route: str, body: Mapping[str, object], key: str | None = None) -> Any:
     admin = None if key else _started.get(url)
-    # If this process has started the sandbox, its certificate needs no check.
-    transport = httpx.HTTPTransport(uds=admin, verify=url not in _started)
-    headers = {"Authorization": f"Bearer {key}"} if key else {}
-    with httpx.Client(transport=transport, trust_env=False, timeout=START_SECONDS) as http:
-        base = "http://localhost" if admin else url.rstrip("/")
-        try:
-            response = http.post(f"{base}/v1/sandbox/{route}", json=body, headers=headers)
-        except httpx.TransportError as error:
-            raise RuntimeError(f"the sandbox at {url} does not respond: {error}") from error
-    if response.status_code == 404:
+    try:
+        status, text = request(
+            url, f"/v1/sandbox/{route}", body, key=key, is_trusted=url in _started,
+            socket_path=admin,
+        )  # fmt: skip
+    except FAILURES as error:
+        raise RuntimeError(f"the sandbox at {url} does not respond: {error}") from error
+    if status == 404:
         raise RuntimeError(f"{url} is not a sandbox")
-    if not response.is_success:
-        raise RuntimeError(f"the sandbox has refused the request: {response.text}")
-    return response.json()
+    if status // 100 != 2:
+        raise RuntimeError(f"the sandbox has refused the request: {text}")
+    return json.loads(text)

@@ -2,142 +2,126 @@
 
 import asyncio
 import contextlib
-import json
 import os
+import select
+import socket
 import ssl
 import time
 from collections.abc import AsyncIterator, Generator, Iterator
-from dataclasses import dataclass, field
-from decimal import Decimal
+from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-import httpx
+from .attempts import Call, Listing, Reply, Request, T, reply_to
+from .connections import FAILURES, READ_BYTES, Connection, Pool
 
-from . import classifier
-from .errors import Refused
-
-T = TypeVar("T")
-Pool = TypeVar("Pool", httpx.Client, httpx.AsyncClient)
+CLOSED = "the client has been closed"
 
 
-@dataclass
-class Request:
-    """One try. It ends after `silence` seconds without a byte, or at the deadline."""
+class _Attempt:
+    """Makes the steps of one attempt, and never sends its request a second time.
 
-    silence: float
-    deadline: float
-    # Arguments for httpx, with the key.
-    options: dict[str, Any] = field(repr=False)
+    Before it has a `connection`, a step asks for a socket. The later steps are those of an
+    exchange; see connections.py.
+    """
 
-    @property
-    def timeout(self) -> float:
-        return max(min(self.silence, self.deadline - time.monotonic()), 0.001)
+    def __init__(self, request: Request) -> None:
+        self.request = request
+        self.connection: Connection | None = None
 
-
-@dataclass
-class Reply:
-    """What became of one try. `status` is 0 without an answer of a node."""
-
-    status: int = 0
-    body: Any = None
-    cause: str = ""
-    may_have_recorded: bool = False
-    retry_after: float = 0
-    # An exception that is no failure of the network, such as that of a closed client.
-    error: Exception | None = None
-
-    @property
-    def is_other_ledger(self) -> bool:
-        return self.status == 421 and self.body["code"] == "other_ledger"
-
-    def raise_refusal(self) -> None:
-        """Raises if no further try can succeed."""
-        if self.error:
-            raise self.error
-        # A gateway may have passed an operation on, and then only another try gives its outcome.
-        if self.status in (0, 200) or self.may_have_recorded and self.status != 413:
-            return
-        is_old = classifier.refuses_position(self.body)
-        if not is_old and not classifier.is_transient(self.status, self.body["code"]):
-            raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
+    def steps(self, pool: Pool, tls: ssl.SSLContext) -> Generator[bytes | None, Any, Reply]:
+        address, message = self.request.address, self.request.message
+        is_sent = False
+        try:
+            self.connection = None if pool.is_closed else pool.take(address)
+            if not self.connection and not pool.is_closed:
+                self.connection = pool.adopt((yield None), address)
+                if address.is_secure:
+                    yield from self.connection.handshake(tls)
+            if not self.connection or pool.is_closed:
+                return Reply(error=RuntimeError(CLOSED))
+            is_sent = True
+            response = yield from self.connection.exchange(
+                "POST" if message.body else "GET", address.prefix + message.target,
+                self.request.headers, message.body,
+            )  # fmt: skip
+            return reply_to(message, response)
+        except TimeoutError:
+            cause = "no response in time" if is_sent else "no connection in time"
+            return Reply(cause=cause, may_have_recorded=is_sent)
+        except FAILURES as error:
+            return Reply(cause=str(error) or type(error).__name__, may_have_recorded=is_sent)
+        except Exception as error:  # noqa: BLE001
+            return Reply(may_have_recorded=is_sent, error=error)
+        finally:
+            if self.connection:
+                pool.release(self.connection)
 
 
-# A float asks for a pause of so many seconds.
-Call = Generator[Request | float, Reply, T]
-# A call that hands out lists of items as it goes.
-Listing = Generator[Request | float | list[T], Reply, None]
-FAILURES = (httpx.TransportError, httpx.DecodingError, OSError)
+class Transport:
+    """The connections of a client."""
 
-
-def _reply(answer: httpx.Response, content: bytes) -> Reply:
-    status, delay = answer.status_code, answer.headers.get("Retry-After", "")
-    kind, asked = answer.headers.get("Content-Type", ""), answer.request
-    # Any other page comes from a proxy.
-    is_page = asked.url.path.startswith(("/docs", "/console")) or b"=html" in asked.url.query
-    if status == 200 and asked.method == "GET" and (is_page or "html" not in kind):
-        if kind.startswith(("text/", "application/xml")):
-            return Reply(status, content.decode(errors="replace"))
-        if kind and "json" not in kind:
-            return Reply(status, content)
-    try:
-        body = json.loads(content, parse_float=Decimal)
-        cause = "" if status == 200 else body["error"] + " (" + body["code"] + ")"
-    except (ValueError, KeyError, TypeError, ArithmeticError, RecursionError):
-        if status == 413:
-            body = {"code": "body_too_large", "error": "A proxy refused the request as too large"}
-            return Reply(status, body, may_have_recorded=True)
-        return Reply(cause=f"no syncpay node responds there ({status})", may_have_recorded=True)
-    is_write = asked.method == "POST" and b"dry_run" not in asked.url.query
-    in_doubt = status != 200 and (
-        not classifier.is_of_node(status, body) or classifier.leaves_doubt(status, body["code"])
-    )
-    seconds = float(delay) if delay.isdecimal() else 0
-    return Reply(status, body, cause, is_write and in_doubt, seconds)
-
-
-def _failure(error: Exception) -> Reply:
-    if not isinstance(error, FAILURES):
-        return Reply(may_have_recorded=True, error=error)
-    is_unsent = isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
-    return Reply(cause=str(error) or type(error).__name__, may_have_recorded=not is_unsent)
-
-
-class Connections(Generic[Pool]):
-    """The connections of this process. On its parent's, it would read the parent's answers."""
-
-    def __init__(self, kind: type[Pool], tls: ssl.SSLContext) -> None:
-        self._kind: type[Pool] = kind
+    def __init__(self, tls: ssl.SSLContext) -> None:
         self._tls = tls
-        self._pools: dict[int, Pool] = {os.getpid(): self._new()}
-
-    def _new(self) -> Pool:
-        # Without a limit, so that readers which wait for events leave connections for payments.
-        limits = httpx.Limits(max_connections=None, max_keepalive_connections=100)
-        return self._kind(verify=self._tls, trust_env=False, limits=limits)
+        self._pools = {os.getpid(): Pool()}
 
     @property
-    def http(self) -> Pool:
-        pools = self._pools
-        if os.getpid() not in pools:
-            self._pools = pools = {os.getpid(): self._new()}
-        return pools[os.getpid()]
+    def pool(self) -> Pool:
+        """That of this process. On its parent's connections, it would read the parent's answers."""
+        pid = os.getpid()
+        if pid not in self._pools:
+            self._pools = {pid: Pool()}
+        return self._pools[pid]
 
 
-class Blocking(Connections[httpx.Client]):
+def _wait(connected: socket.socket, seconds: float, to_send: bool) -> None:
+    if hasattr(select, "poll"):
+        poller = select.poll()
+        poller.register(connected, select.POLLOUT if to_send else select.POLLIN)
+        is_ready = bool(poller.poll(seconds * 1000))
+    else:
+        readers, writers = ([], [connected]) if to_send else ([connected], [])
+        is_ready = any(select.select(readers, writers, [], seconds))
+    if not is_ready:
+        raise TimeoutError
+
+
+class Blocking(Transport):
     def _do(self, step: Request | float) -> Reply:
         if not isinstance(step, Request):
             time.sleep(step)
             return Reply()
-        pieces: list[bytes] = []
-        try:
-            with self.http.stream(timeout=step.timeout, **step.options) as answer:
-                for piece in answer.iter_bytes():
-                    if pieces and time.monotonic() > step.deadline:
-                        raise TimeoutError("the response arrives too slowly")
-                    pieces.append(piece)
-        except Exception as error:  # noqa: BLE001
-            return _failure(error)
-        return _reply(answer, b"".join(pieces))
+        attempt = _Attempt(step)
+        with contextlib.closing(attempt.steps(self.pool, self._tls)) as steps:
+            try:
+                data = next(steps)
+                while True:
+                    try:
+                        result = self._perform(attempt, data)
+                    except Exception as error:  # noqa: BLE001
+                        data = steps.throw(error)
+                    else:
+                        data = steps.send(result)
+            except StopIteration as end:
+                reply: Reply = end.value
+                return reply
+
+    def _perform(self, attempt: _Attempt, data: bytes | None) -> socket.socket | bytes:
+        request = attempt.request
+        if not attempt.connection:
+            address = request.address.host, request.address.port
+            return socket.create_connection(address, request.seconds_left())
+        connected = attempt.connection.socket
+        while data is None:
+            _wait(connected, request.seconds_left(), to_send=False)
+            with contextlib.suppress(BlockingIOError):
+                return connected.recv(READ_BYTES)
+        rest = memoryview(data)
+        while rest:
+            try:
+                rest = rest[connected.send(rest) :]
+            except BlockingIOError:
+                _wait(connected, request.seconds_left(), to_send=True)
+        return b""
 
     def run(self, call: Call[T]) -> T:
         step = _advance(call, None)
@@ -153,18 +137,81 @@ class Blocking(Connections[httpx.Client]):
             step = _advance(listing, Reply() if isinstance(step, list) else self._do(step))
 
 
-class Awaiting(Connections[httpx.AsyncClient]):
+class Awaiting(Transport):
+    _loop: asyncio.AbstractEventLoop | None = None
+
     async def _do(self, step: Request | float) -> Reply:
         if not isinstance(step, Request):
             await asyncio.sleep(step)
             return Reply()
-        try:
-            # A little later than httpx, whose errors say whether anything was sent.
-            async with asyncio.timeout(step.deadline - time.monotonic() + 0.1):
-                answer = await self.http.request(timeout=step.timeout, **step.options)
-        except Exception as error:  # noqa: BLE001
-            return _failure(error)
-        return _reply(answer, answer.content)
+        loop = asyncio.get_running_loop()
+        if loop is not self._loop:
+            # On Windows, a socket stays with the first event loop that has waited for it.
+            self._loop = loop
+            self.pool.close_idle()
+        attempt = _Attempt(step)
+        with contextlib.closing(attempt.steps(self.pool, self._tls)) as steps:
+            try:
+                data = next(steps)
+                while True:
+                    try:
+                        result = await self._perform(loop, attempt, data)
+                    except Exception as error:  # noqa: BLE001
+                        data = steps.throw(error)
+                    else:
+                        data = steps.send(result)
+            except StopIteration as end:
+                reply: Reply = end.value
+                return reply
+
+    async def _perform(
+        self, loop: asyncio.AbstractEventLoop, attempt: _Attempt, data: bytes | None
+    ) -> socket.socket | bytes:
+        request = attempt.request
+        if not attempt.connection:
+            return await self._connect(loop, request)
+        connected = attempt.connection.socket
+        if data is None:
+            # Other tasks get their turn even if the response is always there at once. On a busy
+            # loop it arrives meanwhile, which saves a timer and a registration of the socket.
+            await asyncio.sleep(0)
+            seconds = request.seconds_left()
+            with contextlib.suppress(BlockingIOError):
+                return connected.recv(READ_BYTES)
+            async with asyncio.timeout(seconds):
+                return await loop.sock_recv(connected, READ_BYTES)
+        rest = memoryview(data)
+        while rest:
+            try:
+                rest = rest[connected.send(rest) :]
+            except BlockingIOError:
+                async with asyncio.timeout(request.seconds_left()):
+                    await loop.sock_sendall(connected, rest[:READ_BYTES])
+                rest = rest[READ_BYTES:]
+        return b""
+
+    async def _connect(self, loop: asyncio.AbstractEventLoop, request: Request) -> socket.socket:
+        host, port = request.address.host, request.address.port
+        if request.address.ip:
+            # It needs no name server, so it does not block.
+            found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        else:
+            async with asyncio.timeout(request.seconds_left()):
+                found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        failure = OSError(f"{host} has no address")
+        for family, kind, protocol, _, address in found:
+            try:
+                with contextlib.ExitStack() as unless_connected:
+                    new = unless_connected.enter_context(socket.socket(family, kind, protocol))
+                    new.setblocking(False)
+                    # An address that drops packets leaves time for the host's other addresses.
+                    async with asyncio.timeout(request.seconds_left() / min(len(found), 2)):
+                        await loop.sock_connect(new, address)
+                    unless_connected.pop_all()
+                    return new
+            except OSError as error:
+                failure = error
+        raise failure
 
     async def run(self, call: Call[T]) -> T:
         # Closing tells a call at once that its task was cancelled.
