@@ -309,7 +309,7 @@ let testTargets: [Target] = [
   tests("BindingsTests", ["Bindings"]),
   tests("FuzzingTests", ["Bytes", "Fuzzing"]),
   tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
-  tests("SyncpayClientTests", ["SyncpayClient"]),
+  tests("SyncpayClientTests", ["SyncpayClient", nioCore, nioPosix]),
   tests("PlainTextTests", ["Bytes", "PlainText", "Telemetry"]),
   tests("BucketsTests", ["SyncpayClient", "Buckets"]),
   tests("ClusterKitTests", ["ClusterKit"]),

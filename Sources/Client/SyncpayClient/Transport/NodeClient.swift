@@ -163,6 +163,11 @@ package struct NodeClient: Sendable {
   private static let agent = "syncpay/\(Release.version)"
 
   private let http: HTTPClient
+  /// The event loop of all blocking requests and of their connections.
+  ///
+  /// HAZARD: if a request runs on another loop than its connection, AsyncHTTPClient 1.37 returns
+  /// the connection to its pool after a hop, and traps if the connection has closed meanwhile.
+  private let blockingLoop: any EventLoop
   /// Sent with every request; nil for none.
   var apiKey: String?
   /// Whether the key is sent only over HTTPS and to Unix sockets.
@@ -215,6 +220,7 @@ package struct NodeClient: Sendable {
     configuration.connectionPool.retryConnectionEstablishment = false
     proxy?.configure(&configuration)
     http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    blockingLoop = http.eventLoopGroup.next()
     // A key from a file ends with a line break.
     self.apiKey = apiKey?.filter { !$0.isWhitespace }
     (self.isKeySecret, self.proxy, hasCertificate) = (isKeySecret, proxy, tls.certificate != nil)
@@ -283,7 +289,7 @@ package struct NodeClient: Sendable {
         body: request.body.map { .byteBuffer(ByteBuffer(bytes: $0)) })
       let response = try http.execute(
         request: wire, delegate: ResponseAccumulator(request: wire, maxBodySize: byteCountMax),
-        deadline: .now() + TimeAmount(timeout)
+        eventLoop: .delegateAndChannel(on: blockingLoop), deadline: .now() + TimeAmount(timeout)
       ).futureResult.wait()
       return (
         Int(response.status.code),
