@@ -13,6 +13,7 @@ import shutil
 import signal
 import ssl
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -24,6 +25,7 @@ from node_process import NodeProcess, reserve_port
 
 BIN = os.environ["SYNCPAY_BIN"]
 ROOT = Path(__file__).resolve().parents[2]
+HERE = ROOT / "Tests/Applications"
 ENVIRONMENT = {
     k: v
     for k, v in os.environ.items()
@@ -373,6 +375,46 @@ def node_project(client_packages, tmp_path_factory):
     for path in ROOT.glob("Tests/Applications/drivers/*.mjs"):
         shutil.copy(path, directory)
     return directory
+
+
+@pytest.fixture(scope="session")
+def driver(request, tmp_path_factory):
+    """Gives the command of a client's driver; see test_clients.py."""
+
+    @functools.cache
+    def driver(client):
+        if client == "typescript":
+            return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
+        if client == "go":
+            program = tmp_path_factory.mktemp("driver") / "driver"
+            run("go", "build", "-o", program, cwd=HERE / "drivers/go")
+            return [program]
+        if client == "swift":
+            source = (HERE / "drivers/driver.swift").read_text()
+            return [swift_program(source, tmp_path_factory.mktemp("driver"))]
+        if client in ("pay", "file"):
+            return [sys.executable, HERE / "drivers/command.py", client]
+        kind = "blocking" if client == "python" else "asyncio"
+        return [sys.executable, HERE / "drivers/driver.py", kind]
+
+    return driver
+
+
+def started(command, seconds, world, stack, **variables):
+    """Starts a driver. Returns the function that sends it a line, and returns its answer."""
+    environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/checks:{ROOT}/tools/python"}
+    environment |= variables
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    words = *command, str(seconds), *world.urls
+    process = stack.enter_context(subprocess.Popen(words, text=True, env=environment, **pipes))
+    stack.callback(process.kill)
+
+    def ask(line):
+        print(line, file=process.stdin, flush=True)
+        return process.stdout.readline()
+
+    ask.pid = process.pid
+    return ask
 
 
 class Guarded:

@@ -33,6 +33,7 @@ def serving(handle, tls=None):
         do_POST = do_PUT = do_CONNECT = do_GET
 
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    server.socket.listen(1024)
     server.handle_error = lambda *_: None
     if tls:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

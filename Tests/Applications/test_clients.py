@@ -4,6 +4,11 @@ A client takes part through a driver: a program that gets a time limit in second
 URLs as arguments, and answers each line of its standard input with one line of words.
 
     send ID,SENDER,AMOUNT,N ...   pays shop, with references of N characters: a word for each
+    together ID,SENDER,AMOUNT,N,START,LIMIT ...
+                                  the same in concurrent calls: each begins after START ms, and is
+                                  cancelled after LIMIT ms unless that is 0. With the sender -, it
+                                  annotates the operation whose id is AMOUNT
+    close                         closes the client: the number of its tasks that are left
     hurry                         pays shop, and cancels the call from outside after a second
     movements NAME FROM THROUGH   OPENING COUNT LAST_DATE CLOSING
     account NAME                  CURRENCY BALANCE, or none
@@ -13,68 +18,27 @@ URLs as arguments, and answers each line of its standard input with one line of 
     next                          ID TYPE POSITION of the next event, or end
 
 The words for outcomes and errors: applied, again, rejected:CODE, refused:CODE, in_doubt,
-unavailable.
+unavailable; and cancelled in asyncio. The variable KEY has an API key, and OPTIONS some of these
+words: on and off for batching, key-function, transport for a custom one, and wrapped for a wrapper
+around the global fetch.
 """
 
-import functools
 import itertools
 import json
 import os
 import random
 import re
 import signal
-import subprocess
-import sys
 import time
 from contextlib import ExitStack
 
 import gateway as g
 import pytest
-from conftest import ROOT, certificate, eventually, operate, payment, run, swift_program
+from conftest import certificate, eventually, operate, payment, run, started
 from servers import serving
-
-HERE = ROOT / "Tests/Applications"
 
 COMMANDS = ["pay", "file"]
 CLIENTS = ["python", "asyncio", "swift", "typescript", "go", *COMMANDS]
-
-
-@pytest.fixture(scope="module")
-def driver(request, tmp_path_factory):
-    """Gives the command of a client's driver."""
-
-    @functools.cache
-    def driver(client):
-        if client == "typescript":
-            return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
-        if client == "go":
-            program = tmp_path_factory.mktemp("driver") / "driver"
-            run("go", "build", "-o", program, cwd=HERE / "drivers/go")
-            return [program]
-        if client == "swift":
-            source = (HERE / "drivers/driver.swift").read_text()
-            return [swift_program(source, tmp_path_factory.mktemp("driver"))]
-        if client in COMMANDS:
-            return [sys.executable, HERE / "drivers/command.py", client]
-        kind = "blocking" if client == "python" else "asyncio"
-        return [sys.executable, HERE / "drivers/driver.py", kind]
-
-    return driver
-
-
-def started(command, seconds, world, stack):
-    """Starts a driver. Returns the function that sends it a line, and returns its answer."""
-    environment = os.environ | {"PYTHONPATH": f"{HERE}:{ROOT}/tools/checks:{ROOT}/tools/python"}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-    words = *command, str(seconds), *world.urls
-    process = stack.enter_context(subprocess.Popen(words, text=True, env=environment, **pipes))
-    stack.callback(process.kill)
-
-    def ask(line):
-        print(line, file=process.stdin, flush=True)
-        return process.stdout.readline()
-
-    return ask
 
 
 class World:

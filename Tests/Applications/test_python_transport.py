@@ -90,9 +90,9 @@ FORMS = {
 
 @pytest.mark.parametrize("form", FORMS)
 def test_a_response_is_read_in_every_form(form, connect):
-    with Server(lambda connection, _: connection.sendall(FORMS[form])) as server:
-        with connect(server.url) as client:
-            assert client.get("/x") == json.loads(BODY)
+    server = Server(lambda connection, _: connection.sendall(FORMS[form]))
+    with server, connect(server.url) as client:
+        assert client.get("/x") == json.loads(BODY)
     assert len(server.heads) == 1
 
 
@@ -168,18 +168,18 @@ def test_tls_checks_the_server_and_shows_the_clients_certificate(connect, tmp_pa
 
 def test_a_413_that_arrives_before_the_body_is_sent_is_read(connect):
     refusal = b'{"code":"body_too_large","error":"too large","source":"syncpay"}'
-    with Server(lambda connection, _: connection.sendall(response(refusal, status=413))) as server:
-        with connect(server.url, timeout=60) as client, pytest.raises(s.Refused, match="too_large"):
-            client.send(s.payment("a", "b", 1, reference="x" * 30_000_000))
+    server = Server(lambda connection, _: connection.sendall(response(refusal, status=413)))
+    with server, connect(server.url, timeout=60) as client, pytest.raises(s.Refused, match="large"):
+        client.send(s.payment("a", "b", 1, reference="x" * 30_000_000))
     assert len(server.heads) == 1
 
 
 def test_a_write_is_not_repeated_behind_the_classifiers_back(connect):
     refusal = b'{"code":"api_key_invalid","error":"revoked","source":"syncpay"}'
     answers = iter([None, response(refusal, b"Connection: close", status=401)])
-    with Server(lambda *_: next(answers)) as server, connect(server.url, timeout=60) as client:
-        with pytest.raises(s.InDoubt, match="revoked"):
-            client.send(s.payment("a", "b", 1))
+    server = Server(lambda *_: next(answers))
+    with server, connect(server.url, timeout=60) as client, pytest.raises(s.InDoubt, match="revok"):
+        client.send(s.payment("a", "b", 1))
     assert len(server.heads) == 2
 
 

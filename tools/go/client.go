@@ -45,6 +45,10 @@ type Config struct {
 	TLS *tls.Config
 	// Transport sends the requests instead, for example with a traceparent. TLS is then not used.
 	Transport http.RoundTripper
+	// Batching says whether concurrent calls of [Client.Send] share requests. By default they do,
+	// unless KeyFunc or Transport is set, which may add another user's credentials for each call. A
+	// shared request has none of the values of its callers' contexts.
+	Batching *bool
 }
 
 // Client stays with the ledger that it has met first. Goroutines may share it.
@@ -53,6 +57,8 @@ type Client struct {
 	timeout  time.Duration
 	key      func(context.Context) (string, error)
 	isSecret bool
+	// batches is nil if calls do not share requests.
+	batches *batchQueue
 
 	mutex sync.Mutex
 	urls  []string
@@ -75,6 +81,13 @@ func NewClient(config Config) (*Client, error) {
 	c := &Client{
 		timeout: cmp.Or(config.Timeout, 10*time.Second), key: config.KeyFunc,
 		confirmed: map[string]bool{}, memberKeys: map[string]bool{},
+	}
+	isBatching := config.KeyFunc == nil && config.Transport == nil
+	if config.Batching != nil {
+		isBatching = *config.Batching
+	}
+	if isBatching {
+		c.batches = &batchQueue{client: c}
 	}
 	if c.key == nil {
 		c.key = func(context.Context) (string, error) { return config.Key, nil }
@@ -132,6 +145,10 @@ type question struct {
 	began time.Time
 	// refusesOthers makes another ledger at all addresses a refusal.
 	refusesOthers bool
+	// deadline, if it is set, is the end of a call that has begun earlier.
+	deadline time.Time
+	// failed, if it is set, learns of each failed try.
+	failed func(node string, answer *reply)
 }
 
 func (c *Client) try(ctx context.Context, node string, q question) reply {
@@ -226,7 +243,7 @@ func (c *Client) demote(node string, keepsPlace bool) {
 // *UnavailableError.
 func (c *Client) ask(outer context.Context, q question) error {
 	q.began = time.Now()
-	ctx, cancel := context.WithDeadline(outer, q.began.Add(c.timeout).Add(q.wait))
+	ctx, cancel := context.WithDeadline(outer, cmp.Or(q.deadline, q.began.Add(c.timeout).Add(q.wait)))
 	defer cancel()
 	failures := map[string]*reply{}
 	for pause := 50 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, time.Second) {
@@ -251,6 +268,9 @@ func (c *Client) ask(outer context.Context, q question) error {
 			// A try that the deadline cut short would hide the cause.
 			if ctx.Err() == nil || failures[node] == nil {
 				failures[node] = answer
+				if q.failed != nil {
+					q.failed(node, answer)
+				}
 			}
 			rest = max(rest, min(answer.retryAfter, time.Second))
 			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == CodeOtherLedger

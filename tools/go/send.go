@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 )
 
 // The most operations and bytes in one request. nginx takes 1 MiB by default.
@@ -29,10 +30,20 @@ type line struct {
 	isInDoubt bool
 }
 
-// Send applies an operation once.
+// Send applies an operation once. Concurrent calls may share a request; see [Config].
 func (c *Client) Send(ctx context.Context, operation Operation) (Event, error) {
-	result := c.SendAll(ctx, operation)[0]
-	return result.Event, result.Err
+	one, deadline := linesOf([]Operation{operation})[0], time.Now().Add(c.timeout)
+	if c.batches != nil && ctx.Err() == nil && one.mayShare() {
+		if waiting := c.batches.enter(one, deadline); waiting != nil {
+			waiting.wait(ctx)
+		} else {
+			defer c.batches.finish()
+		}
+	}
+	if !one.isDecided {
+		_ = c.send(ctx, "/v1/operations", []*line{one}, deadline) // The line has the error.
+	}
+	return one.Event, one.Err
 }
 
 // SendAll applies independent operations, and returns the result of each.
@@ -138,7 +149,7 @@ func (c *Client) sendAll(ctx context.Context, path string, operations []Operatio
 				break
 			}
 		}
-		failure, rest = c.send(ctx, path, rest[:count]), rest[count:]
+		failure, rest = c.send(ctx, path, rest[:count], time.Time{}), rest[count:]
 	}
 	results := make([]Result, len(lines))
 	for place, one := range lines {
@@ -150,12 +161,12 @@ func (c *Client) sendAll(ctx context.Context, path string, operations []Operatio
 }
 
 // send decides each line. It returns the failure that later operations would meet too.
-func (c *Client) send(ctx context.Context, path string, lines []*line) error {
+func (c *Client) send(ctx context.Context, path string, lines []*line, deadline time.Time) error {
 	err := c.ask(ctx, question{
-		path: path,
+		path: path, deadline: deadline,
 		body: func() []byte { return listOf(lines) },
 		isFinal: func(answer *reply) bool {
-			take(answer, lines)
+			record(answer, lines, resultsAbout(answer, lines))
 			lines = undecided(lines)
 			return len(lines) == 0
 		},
@@ -165,8 +176,8 @@ func (c *Client) send(ctx context.Context, path string, lines []*line) error {
 	if problem != nil && (problem.Status == http.StatusBadRequest || problem.Status == http.StatusRequestEntityTooLarge) {
 		failure = nil
 		if half := len(lines) / 2; half > 0 {
-			if failure = c.send(ctx, path, lines[:half]); failure == nil {
-				failure = c.send(ctx, path, lines[half:])
+			if failure = c.send(ctx, path, lines[:half], deadline); failure == nil {
+				failure = c.send(ctx, path, lines[half:], deadline)
 			}
 		}
 	}
@@ -176,14 +187,16 @@ func (c *Client) send(ctx context.Context, path string, lines []*line) error {
 	return failure
 }
 
-func take(answer *reply, lines []*line) {
-	results := resultsAbout(answer, lines)
+// record notes what a try says about each of its lines.
+func record(answer *reply, lines []*line, results []Result) {
 	for _, one := range lines {
 		one.isInDoubt = one.isInDoubt || answer.mayHaveRecorded
 	}
 	for place, result := range results {
 		one, problem := lines[place], refusal(result.Err)
 		switch {
+		case one.isDecided:
+			// Its call has ended meanwhile.
 		case problem == nil && !result.Event.Applied():
 			one.Err, one.isDecided = &RejectedError{Code: result.Event.Code, Event: result.Event}, true
 		case problem == nil || problem.endsDoubt():

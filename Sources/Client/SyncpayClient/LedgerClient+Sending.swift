@@ -1,17 +1,30 @@
-import LedgerRecords
-
 extension LedgerClient {
-  private typealias Outcome = Result<LedgerEvent, ClientError>
-  /// An operation's id, its type, and its JSON.
-  private typealias Line = (id: String, type: String, json: String)
+  typealias Outcome = Result<LedgerEvent, ClientError>
 
   /// The maximum number of operations and bytes in one request. nginx takes 1 MiB by default.
   private static let listLimits = (count: 1000, byteCount: 1_000_000)
 
-  /// Applies an operation once, and returns its outcome with its entries.
+  /// Applies an operation once, and returns its outcome with its entries. Concurrent calls may
+  /// share a request; see ``Options/batching``.
   @discardableResult
   public func send(_ operation: LedgerOperation) async throws(ClientError) -> LedgerEvent {
-    try await send([operation])[0].get()
+    let line = OperationLine(operation)
+    let deadline: ContinuousClock.Instant = .now + timeout
+    var attempts = OutcomeClassifier()
+    var isCounted: Bool = false
+    if let batches, SharedBatch.mayHave(line), !Task.isCancelled {
+      if let (batch, place) = batches.enter(line, deadline: deadline, with: self) {
+        switch await batch.dismissal(at: place) {
+        case .decided(let outcome): return try outcome.get()
+        case .alone(let earlier): attempts = earlier
+        }
+      } else {
+        isCounted = true
+      }
+    }
+    defer { if isCounted { batches?.finish(with: self) } }
+    return try await send([line], entries: true, after: [attempts], deadline: deadline)
+      .outcomes[0].get()
   }
 
   /// Applies independent operations, and returns the outcome of each. They are applied in order,
@@ -28,12 +41,13 @@ extension LedgerClient {
   ) async -> [Result<LedgerEvent, ClientError>] {
     var results: [Outcome] = []
     while results.count < operations.count {
-      var (list, byteCount) = ([Line](), 0)
+      var list: [OperationLine] = []
+      var byteCount: Int = 0
       for operation in operations[results.count...].prefix(Self.listLimits.count) {
-        let json = operation.body.description
-        byteCount += json.utf8.count + 1
+        let line = OperationLine(operation)
+        byteCount += line.json.utf8.count + 1
         guard list.isEmpty || byteCount <= Self.listLimits.byteCount else { break }
-        list.append((operation.id, operation.body["type"]?.text ?? "", json))
+        list.append(line)
       }
       let (outcomes, failure) = await send(
         list, entries: entries, after: list.map { _ in OutcomeClassifier() })
@@ -56,12 +70,13 @@ extension LedgerClient {
     _ operations: [LedgerOperation]
   ) async throws(ClientError) -> [Result<LedgerTrial, ClientError>] {
     guard !operations.isEmpty else { return [] }
-    let list = operations.map { Line($0.id, "", $0.body.description) }
+    let list = operations.map(OperationLine.init)
     var trials: [Result<LedgerTrial, ClientError>] = []
     try await retry {
-      Self.request(list, query: "?dry_run=true")
+      OperationLine.request(list, query: "?dry_run=true")
     } judge: { outcome throws(ClientError) in
-      guard let items = Self.items(outcome, about: list, { item, _ in LedgerTrial(item) }) else {
+      guard let items = OperationLine.items(outcome, about: list, { item, _ in LedgerTrial(item) })
+      else {
         return try Self.cause(outcome)
       }
       trials = items
@@ -76,15 +91,16 @@ extension LedgerClient {
   /// Sends one batch request. Returns the outcomes, and any failure that later batches would meet
   /// too. `earlier` has each operation's previous attempts.
   private func send(
-    _ list: [Line], entries: Bool, after earlier: [OutcomeClassifier]
+    _ list: [OperationLine], entries: Bool, after earlier: [OutcomeClassifier],
+    deadline: ContinuousClock.Instant? = nil
   ) async -> (outcomes: [Outcome], failure: ClientError?) {
     var results = [Outcome?](repeating: nil, count: list.count)
     var (open, tries) = (Array(list.indices), earlier)
     do throws(ClientError) {
-      try await retry {
-        Self.request(open.map { list[$0] }, query: entries ? "" : "?entries=false")
+      try await retry(deadline: deadline) {
+        OperationLine.request(open.map { list[$0] }, query: entries ? "" : "?entries=false")
       } judge: { outcome throws(ClientError) in
-        let items = Self.items(outcome, about: open.map { list[$0] }) { item, line in
+        let items = OperationLine.items(outcome, about: open.map { list[$0] }) { item, line in
           entries ? LedgerEvent(item) : LedgerEvent(brief: item, type: line.type)
         }
         guard let items else {
@@ -96,7 +112,7 @@ extension LedgerClient {
         }
         var cause: String?
         for (place, item) in zip(open, items) {
-          results[place] = Self.outcome(item, of: list[place].id, &tries[place])
+          results[place] = tries[place].outcome(item, of: list[place].id)
           if results[place] == nil, case .failure(let error) = item { cause = error.description }
         }
         open.removeAll { results[$0] != nil }
@@ -124,44 +140,5 @@ extension LedgerClient {
       }
       return (all, failure)
     }
-  }
-
-  /// Returns what a node's response about an operation means, or nil if it must be sent again.
-  private static func outcome(_ item: Outcome, of id: String, _ tries: inout OutcomeClassifier)
-    -> Outcome?
-  {
-    if case .success(let event) = item, !event.isApplied { return .failure(.rejected(event)) }
-    guard case .failure(.refused(let status, let code, let message)) = item else { return item }
-    return switch tries.note(status: status, code: code) {
-    case .retry: nil
-    case .rejected, .refused: item
-    case .inDoubt: .failure(.inDoubt(transactionID: id, cause: "\(message) (\(code))"))
-    }
-  }
-
-  private static func request(_ list: [Line], query: String = "") -> NodeRequest {
-    let body = "[" + list.map(\.json).joined(separator: ",") + "]"
-    return NodeRequest(method: "POST", path: "/v1/operations" + query, body: Array(body.utf8))
-  }
-
-  /// Returns the responses about operations, or nil unless all can be read, and are about exactly
-  /// these.
-  private static func items<Value>(
-    _ outcome: Result<Answer, NoAnswer>, about list: [Line], _ read: (JSONDocument, Line) -> Value?
-  ) -> [Result<Value, ClientError>]? {
-    guard case .success(let answer) = outcome, answer.isSuccess,
-      let elements = answer.body?.elements, elements.count == list.count
-    else { return nil }
-    let items = zip(elements, list).compactMap { item, line -> Result<Value, ClientError>? in
-      let named = item["transaction_id"]?.text
-      guard let status = item["http_status"]?.integer else {
-        return named == line.id ? read(item, line).map { .success($0) } : nil
-      }
-      // A refusal need not repeat an id that is not valid.
-      let isValid = (try? TransactionID(validating: line.id)) != nil
-      return !isValid || named == line.id || named == nil && status == 400
-        ? .failure(ClientError(item, status: status)) : nil
-    }
-    return items.count == list.count ? items : nil
   }
 }

@@ -17,6 +17,9 @@ public final class LedgerClient: Sendable {
     public var authoritiesFile: String?
     /// Files with this client's certificate and with its private key (PEM).
     public var certificateFile, privateKeyFile: String?
+    /// Whether concurrent calls that send one operation share requests. By default they do, unless
+    /// ``makeKey`` is set, which may return another user's key for each call.
+    public var batching: Bool?
 
     /// Creates the defaults for these nodes.
     public init(nodes: [String], key: String? = nil) { (self.nodes, self.key) = (nodes, key) }
@@ -26,7 +29,9 @@ public final class LedgerClient: Sendable {
 
   private let http: Mutex<NodeClient>
   private let seeds: [NodeAddress]
-  private let timeout: Duration
+  let timeout: Duration
+  /// Nil if calls do not share requests.
+  let batches: BatchQueue?
   private let makeKey: (@Sendable () async -> String)?
   private let silent = SilentNodes()
   /// The cluster as it was last seen, with every node that has confirmed that it belongs to it.
@@ -45,15 +50,17 @@ public final class LedgerClient: Sendable {
     let isSecret = seeds.contains { $0.url.hasPrefix("https:") }
     self.init(
       try NodeClient(tls: tls, apiKey: options.key, isKeySecret: isSecret), seeds: seeds,
-      timeout: options.timeout, makeKey: options.makeKey)
+      timeout: options.timeout, makeKey: options.makeKey,
+      isBatching: options.batching ?? (options.makeKey == nil))
   }
 
   /// Creates a client over given connections.
   package init(
     _ http: NodeClient, seeds: [NodeAddress], timeout: Duration,
-    makeKey: (@Sendable () async -> String)? = nil
+    makeKey: (@Sendable () async -> String)? = nil, isBatching: Bool = false
   ) {
     self.http = Mutex(http)
+    batches = isBatching ? BatchQueue() : nil
     (self.seeds, self.timeout, self.makeKey) = (seeds, timeout, makeKey)
   }
 
@@ -90,7 +97,7 @@ public final class LedgerClient: Sendable {
 
   /// Reads from any node. `wait` says how long a node may wait before it responds. `absent` gets
   /// the responses with the status 404. For `refusesOthers`, see
-  /// ``retry(wait:refusesOthers:_:judge:)``.
+  /// ``retry(wait:refusesOthers:deadline:_:judge:)``.
   package func read<Value>(
     _ request: NodeRequest, wait: Duration = .zero, refusesOthers: Bool = false,
     absent: (JSONDocument) -> Value? = { _ in nil }, _ parse: (Answer) -> Value?
@@ -122,14 +129,16 @@ public final class LedgerClient: Sendable {
   }
 
   /// Sends a request to the nodes in turn, until `judge` returns no reason to retry. With
-  /// `refusesOthers`, it throws at once if all addresses belong to another ledger.
+  /// `refusesOthers`, it throws at once if all addresses belong to another ledger. `deadline` is
+  /// the end of a call that has begun earlier.
   func retry(
-    wait: Duration = .zero, refusesOthers: Bool = false, _ request: () -> NodeRequest,
+    wait: Duration = .zero, refusesOthers: Bool = false, deadline: ContinuousClock.Instant? = nil,
+    _ request: () -> NodeRequest,
     judge: (Result<Answer, NoAnswer>) throws(ClientError) -> String?
   ) async throws(ClientError) {
+    var policy = RetryPolicy(total: deadline.map { $0 - .now } ?? timeout + wait)
     var http = http.withLock { $0 }
     if let makeKey { http.apiKey = await makeKey().filter { !$0.isWhitespace } }
-    var policy = RetryPolicy(total: timeout + wait)
     policy.attempt += wait
     policy.isLongPoll = wait > .zero
     var rounds = NodeRounds(seeds, policy, silent: silent)

@@ -1,6 +1,7 @@
 // Drives the TypeScript client for test_clients.py, which describes the lines.
 
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import * as s from "syncpay";
 
 function word(value) {
@@ -14,18 +15,36 @@ function word(value) {
 }
 
 const [seconds, ...urls] = process.argv.slice(2);
-const client = new s.Client(urls, { timeoutMs: 1000 * seconds });
+const key = process.env.KEY ?? "";
+const has = (option) => (process.env.OPTIONS ?? "").split(" ").includes(option);
+const nodeFetch = fetch;
+const wrapper = (...given) => nodeFetch(...given);
+const client = new s.Client(urls, {
+  timeoutMs: 1000 * seconds,
+  key: has("key-function") ? () => key : key,
+  fetch: has("transport") ? wrapper : undefined,
+  batching: has("on") || (has("off") ? false : undefined),
+});
+if (has("wrapped")) globalThis.fetch = wrapper;
 let events;
 
+function operation([id, sender, amount, length]) {
+  if (sender === "-") return s.annotate({ operation: amount, metadata: { [id]: "x" } }).withId(id);
+  return s.payment({ sender, receiver: "shop", amount, reference: "x".repeat(length) }).withId(id);
+}
+
+async function call(fields) {
+  if (+fields[4]) await sleep(+fields[4]);
+  const signal = +fields[5] ? AbortSignal.timeout(+fields[5]) : undefined;
+  return client.send(operation(fields), { signal }).then(word, word);
+}
+
 async function answer([command, ...words]) {
-  if (command === "send") {
-    const payments = words.map((one) => {
-      const [id, sender, amount, length] = one.split(",");
-      return s
-        .payment({ sender, receiver: "shop", amount, reference: "x".repeat(length) })
-        .withId(id);
-    });
-    return (await client.sendAll(payments)).map(word);
+  const items = words.map((one) => one.split(","));
+  if (command === "send") return (await client.sendAll(items.map(operation))).map(word);
+  if (command === "together") return Promise.all(items.map(call));
+  if (command === "close") {
+    return [process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length];
   }
   if (command === "hurry") {
     const payment = s.payment({ sender: "ann", receiver: "shop", amount: 1 });

@@ -13,25 +13,55 @@ func word(_ error: ClientError) -> String {
   }
 }
 
+func word(_ result: Result<LedgerEvent, ClientError>) -> String {
+  switch result {
+  case .success(let event): event.isDuplicate ? "again" : "applied"
+  case .failure(let error): word(error)
+  }
+}
+
+func operation(_ fields: [String]) -> LedgerOperation {
+  guard fields[1] != "-" else {
+    return .annotate(fields[2], metadata: [fields[0]: "x"]).with(id: fields[0])
+  }
+  let reference = String(repeating: "x", count: Int(fields[3]) ?? 0)
+  return .payment(ExactAmount(fields[2]), from: fields[1], to: "shop", reference: reference)
+    .with(id: fields[0])
+}
+
+func call(_ fields: [String], _ client: LedgerClient) async -> String {
+  try? await Task.sleep(for: .milliseconds(Int(fields[4]) ?? 0))
+  let sending = Task {
+    do throws(ClientError) { return word(.success(try await client.send(operation(fields)))) } catch
+    {
+      return word(error)
+    }
+  }
+  if let limit = Int(fields[5]), limit > 0 {
+    Task {
+      try await Task.sleep(for: .milliseconds(limit))
+      sending.cancel()
+    }
+  }
+  return await sending.value
+}
+
 func drive(_ client: LedgerClient) async {
   var events = client.events().makeAsyncIterator()
   while let words = readLine()?.split(separator: " ").map(String.init) {
+    let items = words.dropFirst().map { $0.split(separator: ",").map(String.init) }
     var answer: [String] = []
     do throws(ClientError) {
       switch words[0] {
       case "send":
-        let payments = words.dropFirst().map { $0.split(separator: ",").map(String.init) }.map {
-          LedgerOperation.payment(
-            ExactAmount($0[2]), from: $0[1], to: "shop",
-            reference: String(repeating: "x", count: Int($0[3]) ?? 0)
-          ).with(id: $0[0])
-        }
-        for result in await client.send(payments) {
-          switch result {
-          case .success(let event): answer.append(event.isDuplicate ? "again" : "applied")
-          case .failure(let error): answer.append(word(error))
-          }
-        }
+        answer = await client.send(items.map(operation)).map(word)
+      case "together":
+        let calls = items.map { fields in Task { await call(fields, client) } }
+        for call in calls { answer.append(await call.value) }
+      case "close":
+        // Swift cannot count its tasks.
+        await client.close()
+        answer = ["0"]
       case "hurry":
         let paying = Task { await client.send([.payment(1, from: "ann", to: "shop")]) }
         Task {
@@ -61,4 +91,9 @@ func drive(_ client: LedgerClient) async {
 
 var options = LedgerClient.Options(nodes: Array(CommandLine.arguments[2...]))
 options.timeout = .seconds(Double(CommandLine.arguments[1]) ?? 0)
+let key = getenv("KEY").map { String(cString: $0) }
+let given = getenv("OPTIONS").map { String(cString: $0).split(separator: " ") } ?? []
+options.key = key
+if given.contains("key-function") { options.makeKey = { key ?? "none" } }
+if given.contains("on") || given.contains("off") { options.batching = given.contains("on") }
 try await LedgerClient.with(options) { await drive($0) }

@@ -102,7 +102,6 @@ class Calls:
         self._nodes, self._timeout = nodes, timeout
 
     def send(self, operation: Operation) -> Call[Event]:
-        """Applies an operation once. Raises Rejected, Refused, InDoubt or Unavailable."""
         [outcome] = yield from self.send_all([operation])
         if isinstance(outcome, SyncpayError):
             raise outcome

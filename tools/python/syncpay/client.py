@@ -5,9 +5,12 @@ import ssl
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, Self
 
+from .answers import Event
 from .attempts import Call, Listing, T
+from .batchers import TaskBatcher, ThreadBatcher
 from .calls import Calls
 from .nodes import Nodes
+from .operations import Operation
 from .transport import Awaiting, Blocking
 
 P = ParamSpec("P")
@@ -62,14 +65,18 @@ class _Base:
         key: str | Callable[[], str] | None = None,
         ca: str | None = None,
         cert: tuple[str, str] | None = None,
+        batching: bool | None = None,
     ) -> None:
         tls = ssl.create_default_context(cafile=ca)
         if cert:
             tls.load_cert_chain(*cert)
-        self._calls = Calls(Nodes([nodes] if isinstance(nodes, str) else nodes, key), timeout)
-        self._connect(tls)
+        cluster = Nodes([nodes] if isinstance(nodes, str) else nodes, key)
+        self._calls = Calls(cluster, timeout)
+        # A function may return another user's key for each call.
+        self._is_batching = not callable(key) if batching is None else batching
+        self._connect(tls, cluster, timeout)
 
-    def _connect(self, tls: ssl.SSLContext) -> None:
+    def _connect(self, tls: ssl.SSLContext, nodes: Nodes, timeout: float) -> None:
         raise NotImplementedError
 
 
@@ -79,15 +86,18 @@ class Client(_Base):
     `nodes`: one URL or several; the other members are found through them. `timeout`: seconds for
     one call, with all its tries. `key`: an API key or a token, or a function that returns one.
     `ca`: a file with the authorities of the nodes' certificates. `cert`: the files with this
-    client's certificate and private key. Threads may share a client, and it may be used on both
-    sides of a fork.
+    client's certificate and private key. `batching`: whether concurrent calls of `send` share
+    requests; by default they do, unless `key` is a function. Threads may share a client, and it may
+    be used on both sides of a fork.
     """
 
-    def _connect(self, tls: ssl.SSLContext) -> None:
+    def _connect(self, tls: ssl.SSLContext, nodes: Nodes, timeout: float) -> None:
         self._connections = Blocking(tls)
+        self._batcher = ThreadBatcher(self._connections, nodes, timeout)
 
     def close(self) -> None:
-        """Closes all connections."""
+        """Closes all connections, and ends the calls that wait."""
+        self._batcher.close()
         self._connections.pool.close()
 
     def __enter__(self) -> Self:
@@ -96,7 +106,12 @@ class Client(_Base):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    send = _blocking(Calls.send)
+    def send(self, operation: Operation) -> Event:
+        """Applies an operation once. Raises Rejected, Refused, InDoubt or Unavailable."""
+        if self._is_batching:
+            return self._batcher.send(operation)
+        return self._connections.run(self._calls.send(operation))
+
     send_all = _blocking(Calls.send_all)
     dry_run = _blocking(Calls.dry_run)
     dry_run_all = _blocking(Calls.dry_run_all)
@@ -130,12 +145,14 @@ class AsyncClient(_Base):
     An operation whose task is cancelled may have been applied.
     """
 
-    def _connect(self, tls: ssl.SSLContext) -> None:
+    def _connect(self, tls: ssl.SSLContext, nodes: Nodes, timeout: float) -> None:
         self._connections = Awaiting(tls)
+        self._batcher = TaskBatcher(self._connections, nodes, timeout)
 
     async def aclose(self) -> None:
-        """Closes all connections."""
+        """Closes all connections, and ends the calls that wait."""
         self._connections.pool.close()
+        await self._batcher.close()
 
     async def __aenter__(self) -> Self:
         return self
@@ -143,7 +160,12 @@ class AsyncClient(_Base):
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
 
-    send = _awaited(Calls.send)
+    async def send(self, operation: Operation) -> Event:
+        """Applies an operation once. Raises Rejected, Refused, InDoubt or Unavailable."""
+        if self._is_batching:
+            return await self._batcher.send(operation)
+        return await self._connections.run(self._calls.send(operation))
+
     send_all = _awaited(Calls.send_all)
     dry_run = _awaited(Calls.dry_run)
     dry_run_all = _awaited(Calls.dry_run_all)

@@ -16,6 +16,8 @@ from .values import UNREADABLE, Fields
 
 # Most operations and bytes in one request. nginx takes 1 MiB by default.
 LIST_COUNT, LIST_BYTES = 1000, 1_000_000
+# A node refuses all operations of a request if one needs a feature level that the log lacks.
+NOT_UPGRADED = "cluster_not_upgraded"
 
 Outcomes = list[Event | SyncpayError]
 
@@ -29,10 +31,12 @@ class Line:
     json: str
     outcome: Event | SyncpayError | None = None
     is_in_doubt: bool = False
+    # Whether it is in a shared attempt whose reply has not been recorded yet.
+    is_under_way: bool = False
 
     def end(self, error: SyncpayError) -> Event | SyncpayError:
         """Decides it, if it is still open, with an error that says nothing of earlier tries."""
-        if self.outcome is None and self.is_in_doubt:
+        if self.outcome is None and (self.is_in_doubt or self.is_under_way):
             self.outcome = InDoubt(self.id, str(error))
             self.outcome.__cause__ = error.__cause__
         self.outcome = self.outcome or error
@@ -83,7 +87,12 @@ def items_about(
 def send_all(
     nodes: Nodes, seconds: float, operations: Iterable[Operation], entries: bool = True
 ) -> Call[Outcomes]:
-    lines = list(map(as_line, operations))
+    return (yield from send_lines(nodes, seconds, list(map(as_line, operations)), entries))
+
+
+def send_lines(
+    nodes: Nodes, seconds: float, lines: list[Line], entries: bool = True
+) -> Call[Outcomes]:
     failure: SyncpayError = Unavailable()
     try:
         for part in _parts(lines):
@@ -120,24 +129,39 @@ def _brief_event(item: Fields) -> Event:
     return Event(sequence, id, type, code, is_duplicate, None, (), item)
 
 
+def record(reply: Reply, lines: list[Line], entries: bool = True) -> bool:
+    """Notes what an attempt says about each of its operations.
+
+    Returns False if one of them may be the reason why others have no outcome.
+    """
+    read: Callable[[Fields], Event] = Event.read if entries else _brief_event
+    items = items_about(reply, lines, read)
+    for line in lines:
+        line.is_in_doubt |= reply.may_have_recorded
+        line.is_under_way = False
+    for line, item in zip(lines, items, strict=False):
+        if line.outcome:
+            continue
+        if isinstance(item, Event):
+            line.outcome = item if item.is_applied else Rejected(item)
+        elif classifier.ends_doubt(item.code):
+            line.outcome = item
+        elif classifier.is_transient(item.status, item.code):
+            reply.cause = str(item)
+            line.is_in_doubt |= classifier.leaves_doubt(item.status, item.code)
+        else:
+            line.end(item)
+    if reply.status == 200:
+        codes = {item.code for item in items if isinstance(item, Refused)}
+        return bool(items) and NOT_UPGRADED not in codes
+    return not reply.status or reply.body["code"] != NOT_UPGRADED
+
+
 def _send(nodes: Nodes, seconds: float, lines: list[Line], entries: bool) -> Call[None]:
     """Gives each line its outcome, or raises the failure that later operations would meet too."""
-    read: Callable[[Fields], Event] = Event.read if entries else _brief_event
 
     def take(reply: Reply) -> bool:
-        items = items_about(reply, lines, read)
-        for line in lines:
-            line.is_in_doubt |= reply.may_have_recorded
-        for line, item in zip(lines, items, strict=False):
-            if isinstance(item, Event):
-                line.outcome = item if item.is_applied else Rejected(item)
-            elif classifier.ends_doubt(item.code):
-                line.outcome = item
-            elif classifier.is_transient(item.status, item.code):
-                reply.cause = str(item)
-                line.is_in_doubt |= classifier.leaves_doubt(item.status, item.code)
-            else:
-                line.end(item)
+        record(reply, lines, entries)
         lines[:] = [line for line in lines if line.outcome is None]
         return not lines
 

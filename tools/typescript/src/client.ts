@@ -1,5 +1,6 @@
 import type { Amount, Decimal } from "./amounts.js";
 import * as answers from "./answers.js";
+import { Batcher } from "./batching.js";
 import { type Refused, SyncpayError, Unproven } from "./errors.js";
 import { type CallOptions, type ClientOptions, Nodes } from "./nodes.js";
 import type { Operation } from "./operations.js";
@@ -74,15 +75,17 @@ function only<T>([outcome]: (T | SyncpayError)[]): T {
 /** Sends each request to one node after the other, until there is a definite answer. */
 export class Client {
   readonly #nodes: Nodes;
+  readonly #batcher: Batcher;
 
   /** `nodes`: one URL or several. The other members are found through them. */
   constructor(nodes: string | readonly string[], options: ClientOptions = {}) {
     this.#nodes = new Nodes(Array.isArray(nodes) ? nodes : [String(nodes)], options);
+    this.#batcher = new Batcher(this.#nodes);
   }
 
   /** Applies an operation once. Throws Rejected, Refused, InDoubt or Unavailable. */
   async send(operation: Operation, options: CallOptions = {}): Promise<answers.LedgerEvent> {
-    return only(await this.sendAll([operation], options));
+    return only([await this.#batcher.send(operation, options)]);
   }
 
   /**

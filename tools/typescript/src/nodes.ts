@@ -13,6 +13,11 @@ export interface ClientOptions {
   key?: string | (() => string | Promise<string>);
   /** Sends the requests, for example with a client's certificate or a `traceparent`. */
   fetch?: typeof fetch;
+  /**
+   * Whether concurrent calls of `send` share requests. By default they do, unless their credentials
+   * can differ: with a function as `key`, or with any other `fetch` than Node's own.
+   */
+  batching?: boolean;
 }
 
 export interface CallOptions {
@@ -28,6 +33,10 @@ interface Question extends CallOptions {
   waitMs?: number;
   /** Whether another ledger at all addresses is a refusal. */
   refusesOthers?: boolean;
+  /** The time of `performance.now()` at which the call ends, if it has begun earlier. */
+  deadline?: number;
+  /** Sends all tries, even if the global `fetch` is replaced meanwhile. */
+  fetch?: typeof fetch;
 }
 
 /** Times of `performance.now()`. */
@@ -62,8 +71,9 @@ function authorization(key: string): string {
 
 /** Finds the members, and sends nothing to an address before it has shown its cluster. */
 export class Nodes {
+  readonly options: ClientOptions;
+  readonly timeoutMs: number;
   #urls: string[];
-  readonly #options: ClientOptions;
   readonly #isSecret: boolean;
   readonly #confirmed = new Set<string>();
   readonly #memberKeys = new Set<unknown>();
@@ -75,12 +85,16 @@ export class Nodes {
     if (!seeds.length) throw new TypeError("give the URL of at least one node");
     if (!((options.timeoutMs ?? 1) > 0)) throw new RangeError("timeoutMs must be more than 0");
     if (options.key && typeof options.key === "string") authorization(options.key);
-    this.#options = known(options, ["timeoutMs", "key", "fetch"]);
+    if (!["boolean", "undefined"].includes(typeof options.batching)) {
+      throw new TypeError("batching is true or false");
+    }
+    this.options = known(options, ["timeoutMs", "key", "fetch", "batching"]);
+    this.timeoutMs = this.options.timeoutMs ?? 10_000;
     this.#isSecret = this.#urls.some(isSecure);
   }
 
   async #try(url: string, question: Question, { began, deadline }: Span): Promise<Reply> {
-    const { key: given, fetch: send = fetch } = this.#options;
+    const { key: given, fetch: send = question.fetch ?? fetch } = this.options;
     const headers: Record<string, string> = { "Content-Type": "application/json" };
     // Later tries wait longer, so that a slow answer arrives.
     const limitMs = Math.max(tryMs, performance.now() - began);
@@ -143,7 +157,7 @@ export class Nodes {
   async ask(question: Question): Promise<void> {
     const { signal } = question;
     const began = performance.now();
-    const deadline = began + (this.#options.timeoutMs ?? 10_000) + (question.waitMs ?? 0);
+    const deadline = question.deadline ?? began + this.timeoutMs + (question.waitMs ?? 0);
     const causes = new Map<string, string>();
     for (let pauseMs = 50; ; pauseMs *= 2) {
       const asked = new Set<string>();

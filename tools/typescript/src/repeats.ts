@@ -29,7 +29,7 @@ async function subscribe(): Promise<void> {
 }
 
 /** A version of Node whose fetch is not recognized here is treated like a wrapper, which is safe. */
-const isOfNode = (send: typeof fetch): boolean =>
+export const isNodeFetch = (send: typeof fetch): boolean =>
   String(send).includes("require('internal/deps/undici/undici')");
 
 function streamed(options: RequestInit = {}): RequestInit {
@@ -52,7 +52,7 @@ export interface GuardedFetch {
 
 /** Prepares one request with a body. */
 export async function guarded(send: typeof fetch): Promise<GuardedFetch> {
-  if (isOfNode(send)) {
+  if (isNodeFetch(send)) {
     return { send: (url, options) => send(url, streamed(options)), hasHiddenResponse: () => false };
   }
   subscription ??= subscribe().catch(() => undefined);

@@ -14,7 +14,7 @@ const listMax = { count: 1000, bytes: 1_000_000 };
 export type Outcome = answers.LedgerEvent | SyncpayError;
 
 /** An operation as it is sent. */
-interface Line {
+export interface Line {
   id: string;
   type: unknown;
   json: string;
@@ -23,7 +23,7 @@ interface Line {
   isInDoubt?: boolean;
 }
 
-function asLine(operation: Operation): Line {
+export function asLine(operation: Operation): Line {
   if (!operation.fields) throw new TypeError("make an operation with payment() or the like");
   // It may have been stored as JSON, or changed.
   refuseMisplaced(namesOf(operation));
@@ -31,7 +31,7 @@ function asLine(operation: Operation): Line {
   return { id, type: fields.type, json: JSON.stringify({ ...fields, transaction_id: id }) };
 }
 
-function request(lines: Line[], query: string): { path: string; body: string } {
+export function request(lines: Line[], query: string): { path: string; body: string } {
   return { path: `/v1/operations${query}`, body: `[${lines.map((line) => line.json).join(",")}]` };
 }
 
@@ -58,41 +58,52 @@ function itemsAbout<T>(reply: Reply, lines: Line[], read: answers.Reader<T>): (T
   }
 }
 
-function end(line: Line, error: SyncpayError): void {
+export function end(line: Line, error: SyncpayError): void {
   line.outcome ??= line.isInDoubt ? new InDoubt(line.id, error) : error;
 }
 
+/**
+ * Notes what an attempt says about each of its operations. Returns false if one of them may be the
+ * reason why others have no outcome.
+ */
+export function record(reply: Reply, lines: Line[], isBrief = false): boolean {
+  const items = itemsAbout(reply, lines, isBrief ? answers.briefEvent : answers.event);
+  for (const line of lines) line.isInDoubt ||= reply.mayHaveRecorded;
+  for (const [place, item] of items.entries()) {
+    const line = lines[place];
+    if (!(item instanceof Refused)) {
+      line.outcome ??= item.code === "applied" ? item : new Rejected(item);
+    } else if (isTransient(item)) {
+      reply.cause = item.message;
+      line.isInDoubt ||= leavesDoubt(item);
+    } else if (endsDoubt(item)) {
+      line.outcome ??= item;
+    } else {
+      // This says nothing of an earlier try.
+      end(line, item);
+    }
+  }
+  if (reply.status === 200 && !items.length) return false;
+  // A node refuses all operations of a request if one needs a feature level that the log lacks.
+  return ![reply.problem, ...items].some((one) => one?.code === "cluster_not_upgraded");
+}
+
 /** Gives each line its outcome. Returns the failure that later operations would meet too. */
-async function send(
+export async function send(
   nodes: Nodes,
   lines: Line[],
-  options: CallOptions & { entries?: boolean },
+  options: CallOptions & { entries?: boolean; deadline?: number },
 ): Promise<SyncpayError | undefined> {
+  const { signal, deadline } = options;
   const isBrief = options.entries === false;
   const open = (): Line[] => lines.filter((line) => !line.outcome);
   function isFinal(reply: Reply): boolean {
-    const asked = open();
-    const items = itemsAbout(reply, asked, isBrief ? answers.briefEvent : answers.event);
-    for (const line of asked) line.isInDoubt ||= reply.mayHaveRecorded;
-    for (const [place, item] of items.entries()) {
-      const line = asked[place];
-      if (!(item instanceof Refused)) {
-        line.outcome = item.code === "applied" ? item : new Rejected(item);
-      } else if (isTransient(item)) {
-        reply.cause = item.message;
-        line.isInDoubt ||= leavesDoubt(item);
-      } else if (endsDoubt(item)) {
-        line.outcome = item;
-      } else {
-        // This says nothing of an earlier try.
-        end(line, item);
-      }
-    }
+    record(reply, open(), isBrief);
     return !open().length;
   }
   try {
     const query = isBrief ? "?entries=false" : "";
-    await nodes.ask({ request: () => request(open(), query), isFinal, signal: options.signal });
+    await nodes.ask({ request: () => request(open(), query), isFinal, signal, deadline });
     return undefined;
   } catch (error) {
     if (!(error instanceof SyncpayError)) throw error;

@@ -18,8 +18,11 @@ export function onAbort(signal: AbortSignal | undefined, end: () => void): () =>
   return () => ends.delete(end);
 }
 
+export const abortOf = (signal: AbortSignal | undefined): Unavailable =>
+  new Unavailable("the call was aborted", { cause: signal?.reason });
+
 export function requireLive(signal: AbortSignal | undefined): void {
-  if (signal?.aborted) throw new Unavailable("the call was aborted", { cause: signal.reason });
+  if (signal?.aborted) throw abortOf(signal);
 }
 
 /** Waits for a time, or until the signal, or until `work` ends. Returns its value if it has. */
