@@ -104,14 +104,15 @@ async function once(send: typeof fetch, request: Attempt, isRead: boolean): Prom
       redirect: "manual",
       signal: ending.signal,
     });
-    const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader();
+    const reader = answer.body?.getReader();
+    const decoder = new TextDecoder();
     let content = "";
     for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read()) {
-      content += piece.value;
+      content += decoder.decode(piece.value, { stream: true });
       if (ending.signal.aborted) break;
       if (performance.now() < request.deadline) wait();
     }
-    return reply(answer, content, isRead);
+    return reply(answer, content + decoder.decode(), isRead);
   }
   try {
     wait();
