@@ -40,6 +40,8 @@ class _Thread(Caller):
         self._wakes = wakes
         self.is_main = threading.current_thread() is threading.main_thread()
         self.batch: Batch | None = None
+        # Whether the other callers may be waiting for this one.
+        self.is_needed = False
 
     def wait(self, until: float) -> bool:
         """Returns False if nothing has woken it in time."""
@@ -97,8 +99,9 @@ class ThreadBatcher:
                     caller.batch.add(caller)
                 self._take_part(caller, caller.batch, batches, lock)
             finally:
-                with lock:
-                    self._leave(caller, batches)
+                if caller.is_present or caller.is_needed:
+                    with lock:
+                        self._leave(caller, batches)
         if not line.outcome:
             self._transport.run(_alone(self._nodes, line, deadline))
         return _event(line)
@@ -107,8 +110,10 @@ class ThreadBatcher:
         self, caller: _Thread, batch: Batch, batches: Queue, lock: threading.Lock
     ) -> None:
         while caller.is_present:
-            with lock:
-                is_waiting, is_sender = batch is batches.waiting, _sender(batch) is caller
+            # This order needs no lock, because nobody joins a batch that no longer waits.
+            is_waiting = batch is batches.waiting
+            is_sender = _sender(batch) is caller
+            caller.is_needed |= is_sender
             if is_sender and is_waiting:
                 if not caller.wait(batch.due):
                     with lock:
@@ -126,6 +131,7 @@ class ThreadBatcher:
                 contextvars.Context().run(self._transport.run, sending)
             elif not caller.wait(caller.deadline + _GRACE_SECONDS):
                 with lock:
+                    caller.is_needed = True
                     caller.dismiss("no response in time")
 
     def _leave(self, caller: _Thread, batches: Queue) -> None:

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 from .attempts import Call, Message, Reply
 from .errors import Unavailable
 from .nodes import Nodes
-from .sending import Line, record, request_for
+from .sending import Line, events_about, record, request_for
 
 # While so many requests are under way, further calls wait, but at most so long.
 UNDER_WAY_COUNT, WAIT_SECONDS = 2, 0.01
@@ -87,8 +87,11 @@ class Batch:
             return request_for(caller.line for caller in sent)
 
         def is_final(reply: Reply) -> bool:
+            lines = [caller.line for caller in sent]
+            # Reading takes long, and threads that queue up behind a lock cost a switch each.
+            items = events_about(reply, lines)
             with lock:
-                may_stay_together = record(reply, [caller.line for caller in sent])
+                may_stay_together = record(reply, lines, items)
                 for caller in sent:
                     if caller.is_present and (caller.line.outcome or not may_stay_together):
                         caller.dismiss()

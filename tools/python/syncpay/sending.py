@@ -129,13 +129,16 @@ def _brief_event(item: Fields) -> Event:
     return Event(sequence, id, type, code, is_duplicate, None, (), item)
 
 
-def record(reply: Reply, lines: list[Line], entries: bool = True) -> bool:
+def events_about(reply: Reply, lines: list[Line], entries: bool = True) -> list[Event | Refused]:
+    read: Callable[[Fields], Event] = Event.read if entries else _brief_event
+    return items_about(reply, lines, read)
+
+
+def record(reply: Reply, lines: list[Line], items: list[Event | Refused]) -> bool:
     """Notes what an attempt says about each of its operations.
 
     Returns False if one of them may be the reason why others have no outcome.
     """
-    read: Callable[[Fields], Event] = Event.read if entries else _brief_event
-    items = items_about(reply, lines, read)
     for line in lines:
         line.is_in_doubt |= reply.may_have_recorded
         line.is_under_way = False
@@ -161,7 +164,7 @@ def _send(nodes: Nodes, seconds: float, lines: list[Line], entries: bool) -> Cal
     """Gives each line its outcome, or raises the failure that later operations would meet too."""
 
     def take(reply: Reply) -> bool:
-        record(reply, lines, entries)
+        record(reply, lines, events_about(reply, lines, entries))
         lines[:] = [line for line in lines if line.outcome is None]
         return not lines
 
