@@ -22,16 +22,18 @@ without_service() {
 }
 
 environment=$root/.build/plots
-python_environment "$environment" matplotlib==3.11.2
+python_environment "$environment" matplotlib==3.11.2 h11==0.16.0 cryptography==51.0.1 \
+  asyncpg==0.32.0 psycopg==3.3.11 psycopg-binary==3.3.11 psycopg-pool==3.3.4
 if [[ " $* " != *" --help "* && " $* " != *" -h "* ]]; then
   type etcd h2load >/dev/null 2>&1 || without_service etcd-server nghttp2-client ||
     fail "missing: etcd-server, nghttp2-client"
   compgen -G '/usr/lib/postgresql/*/bin/pg_basebackup' >/dev/null || without_service postgresql ||
     fail "missing: postgresql"
+  require languages
   use_programs release syncpayd syncpay syncpay-audit syncpay-bench syncpay-sim
 fi
 
 ulimit -n "$(ulimit -Hn)" # For 5,000 clients.
 cd "$caller"
-SYNCPAY_BIN=${BIN:-} PYTHONPATH=$root/tools PYTHONDONTWRITEBYTECODE=1 \
+SYNCPAY_BIN=${BIN:-} PYTHONPATH=$root/tools:$root/tools/python PYTHONDONTWRITEBYTECODE=1 \
   exec "$environment/bin/python" -m evaluation "$@"

@@ -35,8 +35,8 @@ NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc -c Sources/Node/C
   Sources/Node/Console/Web || status=1
 tsc -p tools/typescript --noEmit || status=1
 biome ci --colors=off --config-path=.ci/biome.json tools/typescript/src/*.ts Tests/Applications/drivers/*.mjs \
-  >.build/biome.log 2>&1 || { cat .build/biome.log >&2 && status=1; }
-for module in tools/go Tests/Applications/drivers/go; do
+  tools/evaluation/callers/*.mjs >.build/biome.log 2>&1 || { cat .build/biome.log >&2 && status=1; }
+for module in tools/go tools/evaluation/callers Tests/Applications/drivers/go; do
   (cd "$module" && golangci-lint run --show-stats=false && gofmt -d .) || status=1
 done
 actionlint .github/workflows/*.yml || status=1

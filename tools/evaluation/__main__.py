@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from . import baseline, checkouts, clocks, failures, payments, readers
+from . import baseline, checkouts, clocks, failures, libraries, payments, readers
 from .lab import ROOT, Failed, Lab, Row, run
 from .page import Table, figure, ranged, with_tables
 
@@ -23,6 +23,7 @@ PAGE = "Sources/Manual/Reference/Benchmarks.md"
 SECTIONS: dict[str, Callable[[Lab], list[Table]]] = {
     "Checkouts": checkouts.checkouts,
     "Single payments": payments.single_payments,
+    "Client libraries": libraries.libraries,
     "Batches": payments.batches,
     "Copies": payments.copies,
     "Linearizable reads": payments.reads,

@@ -49,7 +49,7 @@ struct SyncpayBench: AsyncParsableCommand {
       BackupCommand.self,
       BudgetCommand.self, ReplayCommand.self,
       VerifyCommand.self, AuditCommand.self, LookupCommand.self,
-      MergeCommand.self,
+      MergeCommand.self, CallersCommand.self,
     ])
 }
 
