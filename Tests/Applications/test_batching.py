@@ -131,6 +131,21 @@ def test_an_operation_that_spoils_a_request_fails_alone(world):
 
 
 @every_client
+def test_an_operation_that_a_gateway_forbids_holds_up_no_other(world):
+    seen = collections.Counter()
+
+    def choose(ids):
+        # Such an operation passes alone, so that the test waits for no timeout.
+        is_forbidden = "bad" in "".join(ids) and len(ids) > 1
+        seen[is_forbidden] += 1
+        return g.instead(403, "<html>Forbidden</html>") if is_forbidden else g.passed
+
+    world.choose = choose
+    mixed = [one for pair in zip(calls(15), calls(15, "bad"), strict=True) for one in pair]
+    assert set(world.connect()(mixed)) <= {"applied", "again"} and seen[True]
+
+
+@every_client
 @pytest.mark.parametrize("is_whole", [False, True])
 def test_after_cluster_not_upgraded_each_operation_goes_alone(world, is_whole):
     def choose(ids):
@@ -203,6 +218,26 @@ def test_a_call_that_times_out_is_in_doubt_only_if_an_attempt_may_have_recorded_
 def test_calls_share_nothing_by_default_if_their_credentials_can_differ(options, shares, world):
     assert set(world.connect(OPTIONS=options)(calls(40))) <= {"applied", "again"}
     assert (max(map(len, world.requests)) > 1) == shares
+
+
+CONTEXTS = """
+import { AsyncLocalStorage } from "node:async_hooks";
+import { subscribe } from "node:diagnostics_channel";
+import { Client, payment } from "syncpay";
+const user = new AsyncLocalStorage();
+subscribe("undici:request:create", ({ request }) => {
+  if (request.method === "POST") console.log(user.getStore() ?? "nobody");
+});
+const client = new Client(process.env.URL, { timeoutMs: 120000 });
+const pay = () => client.send(payment({ sender: "a", receiver: "b", amount: 1 }));
+await Promise.all([..."abcdef"].map((name) => user.run(name, pay)));
+"""
+
+
+def test_a_shared_request_in_typescript_sees_no_callers_context(start, node_project):
+    variables = os.environ | {"URL": start(1).urls[0]}
+    said = run("node", "--input-type=module", input=CONTEXTS, cwd=node_project, env=variables)
+    assert set(said.split()) == {"a", "b", "nobody"}
 
 
 def logged(cluster):

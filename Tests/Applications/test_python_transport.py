@@ -15,6 +15,7 @@ import httpx
 import pytest
 import syncpay as s
 from conftest import certificate, eventually, sandbox, sockets
+from syncpay.addresses import address_of
 
 MEMBERS = json.dumps({"members": []}).encode()
 
@@ -79,6 +80,9 @@ BODY = json.dumps({"text": "é" * 100_000}).encode()
 CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 FORMS = {
     "gzip": response(gzip.compress(BODY), b"Content-Encoding: GZIP"),
+    "two members": response(
+        gzip.compress(BODY[:9]) + gzip.compress(BODY[9:]), b"Content-Encoding: identity,\tx-gzip"
+    ),
     "deflate": response(zlib.compress(BODY), b"Content-Encoding: deflate"),
     "raw deflate": response(zlib.compress(BODY, wbits=-15), b"Content-Encoding: deflate"),
     "two codings": response(gzip.compress(zlib.compress(BODY)), b"Content-Encoding: deflate, gzip"),
@@ -133,6 +137,11 @@ def test_a_target_is_escaped_as_httpx_does(path, query):
         client.get(path, **query)
         expected = httpx.Request("GET", f"{server.url}/under/it{path}", params=query or None)
     assert server.heads[0].split()[1] == expected.url.raw_path.decode()
+
+
+def test_a_host_name_is_encoded_as_httpx_does():
+    for url in "http://straße.example:5001", "https://Bücher.example", "http://[::1]:80":
+        assert address_of(url).authority == httpx.URL(url).netloc.decode()
 
 
 def test_a_password_in_the_url_and_an_ipv6_address(connect):
@@ -236,6 +245,7 @@ def test_a_closed_client_ends_its_requests_and_sends_nothing_more():
         eventually(lambda: server.heads)
         client.close()
         thread.join()
-        with pytest.raises(RuntimeError, match="closed"):
+        with pytest.raises(RuntimeError, match="closed") as error:
             client.send(payments[0])
+    assert isinstance(error.value, s.Unavailable)
     assert (list(map(type, outcomes)), len(server.heads)) == ([s.InDoubt], 1)

@@ -155,24 +155,30 @@ func (b *batch) dismiss(isChosen func(*caller) bool) {
 }
 
 func (b *batch) send(client *Client) {
-	defer b.cancel()
-	err := client.ask(b.ctx, question{
+	var err error
+	defer func() {
+		// One operation may have caused a refusal, and KeyFunc or Transport may panic. Alone, each call
+		// meets only its own error, in its own goroutine.
+		_ = recover()
+		b.mutex.Lock()
+		defer b.mutex.Unlock()
+		isLate := errors.As(err, new(*UnavailableError))
+		b.dismiss(func(one *caller) bool {
+			one.isInDoubt = one.isInDoubt || slices.Contains(b.sent, one.line)
+			if isLate {
+				one.end(err)
+			}
+			return true
+		})
+		b.cancel()
+	}()
+	err = client.ask(b.ctx, question{
 		path: "/v1/operations", deadline: b.deadline, body: b.body, isFinal: b.isFinal,
 		failed: func(node string, answer *reply) {
 			b.mutex.Lock()
 			defer b.mutex.Unlock()
 			b.failures[node] = answer
 		},
-	})
-	b.mutex.Lock()
-	defer b.mutex.Unlock()
-	// One operation may have caused a refusal. Alone, each call meets only its own error.
-	isLate := errors.As(err, new(*UnavailableError))
-	b.dismiss(func(one *caller) bool {
-		if isLate {
-			one.end(err)
-		}
-		return true
 	})
 }
 
@@ -191,7 +197,7 @@ func (b *batch) isFinal(answer *reply) bool {
 	results := resultsAbout(answer, b.sent)
 	// A node refuses all operations of a request if one needs a feature level that the log lacks.
 	needsUpgrade := func(problem *RefusedError) bool { return problem != nil && problem.Code == "cluster_not_upgraded" }
-	mustPart := answer.body != nil && results == nil || needsUpgrade(answer.problem) ||
+	mustPart := answer.body != nil && results == nil || mayDependOnContents(answer.status) || needsUpgrade(answer.problem) ||
 		slices.ContainsFunc(results, func(result Result) bool { return needsUpgrade(refusal(result.Err)) })
 	b.mutex.Lock()
 	defer b.mutex.Unlock()

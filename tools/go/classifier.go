@@ -36,3 +36,10 @@ func (e *RefusedError) isTransient() bool {
 // endsDoubt reports whether a node's refusal holds for earlier tries too. Others speak only for
 // their own.
 func (e *RefusedError) endsDoubt() bool { return e.Code == CodeTransactionIDReused }
+
+// mayDependOnContents reports whether a node or a gateway may refuse a whole request with this status
+// because of one operation in it.
+func mayDependOnContents(status int) bool {
+	general := []int{http.StatusRequestTimeout, http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests}
+	return status/100 == 4 && !slices.Contains(general, status)
+}

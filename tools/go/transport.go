@@ -28,6 +28,8 @@ type reply struct {
 	cause           string
 	mayHaveRecorded bool
 	retryAfter      time.Duration
+	// status is that of any response, also of one that no node has written.
+	status int
 	// err is the error of the network, or of the function for keys.
 	err error
 }
@@ -62,6 +64,7 @@ func attempt(
 		return failure(ctx, err)
 	}
 	own := replyOf(answer, content)
+	own.status = answer.StatusCode
 	own.mayHaveRecorded = own.mayHaveRecorded && body != nil && !request.URL.Query().Has("dry_run")
 	return own
 }

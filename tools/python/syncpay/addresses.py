@@ -5,6 +5,7 @@ import contextlib
 import functools
 import ipaddress
 import re
+import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from urllib.parse import quote, unquote, urlencode, urlsplit
@@ -61,7 +62,8 @@ def address_of(url: str) -> Address:
     is_valid = url.isprintable() and "@" not in parts.path + parts.query + parts.fragment
     if parts.scheme not in ("http", "https") or not parts.hostname or not is_valid:
         raise ValueError("the text is not a node's URL")
-    host, is_secure = parts.hostname.encode("idna").decode(), parts.scheme == "https"
+    host, is_secure = ".".join(map(_in_ascii, parts.hostname.split("."))), parts.scheme == "https"
+    host.encode("idna")  # It raises for a label that is empty or too long.
     usual_port = 443 if is_secure else 80
     port = usual_port if parts.port is None else parts.port
     authority = f"[{host}]" if ":" in host else quote(host)
@@ -72,6 +74,12 @@ def address_of(url: str) -> Address:
         pair = f"{unquote(parts.username or '')}:{unquote(parts.password or '')}"
         basic = "Basic " + base64.b64encode(pair.encode()).decode()
     return Address(host, port, is_secure, authority, quote(parts.path, _UNESCAPED), basic)
+
+
+def _in_ascii(label: str) -> str:
+    # The codec idna follows the rules of 2003, by which a name with ß is that of another host.
+    normal = unicodedata.normalize("NFC", label)
+    return label if label.isascii() else "xn--" + normal.encode("punycode").decode()
 
 
 def target_of(path: str, parameters: Mapping[str, object]) -> str:

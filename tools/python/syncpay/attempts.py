@@ -53,6 +53,8 @@ class Reply:
     retry_after: float = 0
     # An exception that is no failure of the network, such as that of a closed client.
     error: Exception | None = None
+    # The status of any response, also of one that no node has written.
+    http_status: int = 0
 
     @property
     def is_other_ledger(self) -> bool:
@@ -77,6 +79,12 @@ Listing = Generator[Request | float | list[T], Reply, None]
 
 
 def reply_to(message: Message, response: Response) -> Reply:
+    reply = _read(message, response)
+    reply.http_status = response.status
+    return reply
+
+
+def _read(message: Message, response: Response) -> Reply:
     status, headers, content = response
     kind = headers.get(b"content-type", b"")
     path, _, query = message.target.partition("?")

@@ -79,13 +79,14 @@ class ThreadBatcher:
         self._transport = transport
         self._nodes = nodes
         self._timeout = timeout
-        self._queues: dict[int, tuple[Queue, threading.Lock]] = {}
+        self._queues: dict[int, tuple[Queue, threading.RLock]] = {}
 
-    def _own_queue(self) -> tuple[Queue, threading.Lock]:
+    def _own_queue(self) -> tuple[Queue, threading.RLock]:
         """A forked child has none of its parent's threads, so it has its own queue and lock."""
         pid = os.getpid()
+        # The lock is reentrant, because a signal's handler may close the client.
         return self._queues.get(pid) or self._queues.setdefault(
-            pid, (Queue(_wake_sender), threading.Lock())
+            pid, (Queue(_wake_sender), threading.RLock())
         )
 
     def send(self, operation: Operation) -> Event:
@@ -107,7 +108,7 @@ class ThreadBatcher:
         return _event(line)
 
     def _take_part(
-        self, caller: _Thread, batch: Batch, batches: Queue, lock: threading.Lock
+        self, caller: _Thread, batch: Batch, batches: Queue, lock: threading.RLock
     ) -> None:
         while caller.is_present:
             # This order needs no lock, because nobody joins a batch that no longer waits.

@@ -32,6 +32,11 @@ def is_transient(status: int, code: str) -> bool:
     return status // 100 != 4 or status in (408, 425, 429) or code == "other_ledger"
 
 
+def may_depend_on_contents(status: int) -> bool:
+    """Whether a node or a gateway may refuse a whole request because of one operation in it."""
+    return status // 100 == 4 and status not in (408, 421, 425, 429)
+
+
 def ends_doubt(code: str) -> bool:
     """Whether a node's refusal holds for earlier tries too. Others speak only for their own."""
     return code == "transaction_id_reused"

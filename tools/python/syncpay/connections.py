@@ -6,6 +6,7 @@ event loop, and an exchange that is cancelled closes it at once.
 """
 
 import contextlib
+import gzip
 import socket
 import ssl
 import time
@@ -23,7 +24,7 @@ T = TypeVar("T")
 Exchange = Generator[bytes | None, bytes, T]
 
 # The failures of the network, and of a response that is malformed.
-FAILURES = (OSError, h11.RemoteProtocolError, zlib.error)
+FAILURES = (OSError, EOFError, h11.RemoteProtocolError, zlib.error)
 READ_BYTES = 1 << 16
 # The most idle connections to one address, and how long they may be idle. Gateways end idle
 # connections too, and a write that meets such an end is in doubt.
@@ -141,9 +142,9 @@ def _decoded(content: bytes, fields: list[tuple[bytes, bytes]]) -> bytes:
     codings = b",".join([value for name, value in fields if name == b"content-encoding"])
     if not content or not codings:
         return content
-    for coding in reversed(codings.lower().replace(b" ", b"").split(b",")):
-        if coding == b"gzip":
-            content = zlib.decompress(content, zlib.MAX_WBITS | 16)
+    for coding in map(bytes.strip, reversed(codings.lower().split(b","))):
+        if coding in (b"gzip", b"x-gzip"):
+            content = gzip.decompress(content)
         elif coding == b"deflate":
             try:
                 content = zlib.decompress(content)

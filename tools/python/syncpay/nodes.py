@@ -12,7 +12,7 @@ from .values import UNREADABLE, Fields
 
 # A little more than a node takes to say that an outcome is unknown.
 TRY_SECONDS = 4.0
-_AGENT = "User-Agent", "syncpay-python"
+_USUAL = ("Accept", "*/*"), ("Accept-Encoding", "gzip, deflate"), ("User-Agent", "syncpay-python")
 
 
 def _authorization(key: str) -> str:
@@ -41,7 +41,7 @@ class Nodes:
     def _request(self, url: str, silence: float, deadline: float, message: Message) -> Request:
         key = self.key() if callable(self.key) else self.key
         address = address_of(url)
-        headers = [("Host", address.authority), ("Accept-Encoding", "gzip, deflate"), _AGENT]
+        headers = [("Host", address.authority), *_USUAL]
         if message.body:
             length = str(len(message.body))
             headers += ("Content-Type", "application/json"), ("Content-Length", length)

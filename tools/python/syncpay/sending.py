@@ -157,7 +157,8 @@ def record(reply: Reply, lines: list[Line], items: list[Event | Refused]) -> boo
     if reply.status == 200:
         codes = {item.code for item in items if isinstance(item, Refused)}
         return bool(items) and NOT_UPGRADED not in codes
-    return not reply.status or reply.body["code"] != NOT_UPGRADED
+    needs_upgrade = reply.status and reply.body["code"] == NOT_UPGRADED
+    return not needs_upgrade and not classifier.may_depend_on_contents(reply.http_status)
 
 
 def _send(nodes: Nodes, seconds: float, lines: list[Line], entries: bool) -> Call[None]:

@@ -13,8 +13,13 @@ from typing import Any, Generic, TypeVar
 
 from .attempts import Call, Listing, Reply, Request, T, reply_to
 from .connections import FAILURES, READ_BYTES, Connection, Pool
+from .errors import Unavailable
 
 CLOSED = "the client has been closed"
+
+
+class _Closed(Unavailable, RuntimeError):
+    """It ends a call that was under way, and is a mistake of the program for a later call."""
 
 
 class _Attempt:
@@ -38,7 +43,7 @@ class _Attempt:
                 if address.is_secure:
                     yield from self.connection.handshake(tls)
             if not self.connection or pool.is_closed:
-                return Reply(error=RuntimeError(CLOSED))
+                return Reply(error=_Closed(CLOSED))
             is_sent = True
             response = yield from self.connection.exchange(
                 "POST" if message.body else "GET", address.prefix + message.target,

@@ -23,6 +23,28 @@ const encoder = new TextEncoder();
 const sizeOf = ({ json }: Line): number =>
   1 + (/^[ -~]*$/.test(json) ? json.length : encoder.encode(json).length);
 
+const jobs: (() => void)[] = [];
+let wakeRunner: () => void;
+
+/**
+ * Runs a job in the asynchronous context in which this module was loaded. A dispatcher or a
+ * subscriber of Node's fetch may add credentials from an AsyncLocalStorage, and must not find those
+ * of one caller for a shared request.
+ */
+function outsideCallers(job: () => void): void {
+  jobs.push(job);
+  wakeRunner();
+}
+
+(async () => {
+  for (;;) {
+    await new Promise<void>((resolve) => {
+      wakeRunner = resolve;
+    });
+    for (const job of jobs.splice(0)) job();
+  }
+})();
+
 /** The calls of one request. They have begun within `waitMs`, so one deadline serves them all. */
 class Batch {
   /** The calls that are still in it, each with the function that lets it go on. */
@@ -160,7 +182,7 @@ export class Batcher {
     clearTimeout(this.#timer);
     this.#waiting = undefined;
     this.#underWayCount += 1;
-    batch.send(this.#nodes).then(() => this.#finish());
+    outsideCallers(() => batch.send(this.#nodes).then(() => this.#finish()));
   }
 
   #finish(): void {

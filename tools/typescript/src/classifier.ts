@@ -34,3 +34,7 @@ export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_i
 export function refusesPosition({ code, fields }: Refused): boolean {
   return fields.source !== "syncpay" && code === "parameter_invalid" && fields.field === "after";
 }
+
+/** Whether a node or a gateway may refuse a whole request because of one operation in it. */
+export const mayDependOnContents = (status = 0): boolean =>
+  status >= 400 && status < 500 && ![408, 421, 425, 429].includes(status);

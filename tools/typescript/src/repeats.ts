@@ -30,7 +30,8 @@ async function subscribe(): Promise<void> {
 
 /** A version of Node whose fetch is not recognized here is treated like a wrapper, which is safe. */
 export const isNodeFetch = (send: typeof fetch): boolean =>
-  String(send).includes("require('internal/deps/undici/undici')");
+  typeof send === "function" &&
+  Function.prototype.toString.call(send).includes("require('internal/deps/undici/undici')");
 
 function streamed(options: RequestInit = {}): RequestInit {
   const bytes = new TextEncoder().encode(String(options.body));

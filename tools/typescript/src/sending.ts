@@ -1,7 +1,7 @@
 // Sends lists of operations until each has a definite outcome.
 
 import * as answers from "./answers.js";
-import { endsDoubt, isTransient, leavesDoubt } from "./classifier.js";
+import { endsDoubt, isTransient, leavesDoubt, mayDependOnContents } from "./classifier.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
 import { Operation } from "./operations.js";
@@ -83,7 +83,7 @@ export function record(reply: Reply, lines: Line[], isBrief = false): boolean {
       end(line, item);
     }
   }
-  if (reply.status === 200 && !items.length) return false;
+  if (reply.status === 200 ? !items.length : mayDependOnContents(reply.httpStatus)) return false;
   // A node refuses all operations of a request if one needs a feature level that the log lacks.
   return ![reply.problem, ...items].some((one) => one?.code === "cluster_not_upgraded");
 }

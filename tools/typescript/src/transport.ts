@@ -15,6 +15,8 @@ export interface Reply {
   cause: string;
   mayHaveRecorded: boolean;
   retryAfterMs?: number;
+  /** The status of any response, also of one that no node has written. */
+  httpStatus?: number;
 }
 
 export interface Attempt {
@@ -112,7 +114,7 @@ async function once(send: typeof fetch, request: Attempt, isRead: boolean): Prom
       if (ending.signal.aborted) break;
       if (performance.now() < request.deadline) wait();
     }
-    return reply(answer, content + decoder.decode(), isRead);
+    return { ...reply(answer, content + decoder.decode(), isRead), httpStatus: answer.status };
   }
   try {
     wait();

@@ -156,7 +156,10 @@ final class SharedBatch: Sendable {
     var cause: String?
     var mustPart: Bool = false
     if items == nil, case .success(let answer) = reply {
-      mustPart = answer.isSuccess || answer.nodeErrorCode == notUpgraded
+      // A gateway may refuse a whole request because of one operation in it.
+      let isRefusal: Bool =
+        answer.status / 100 == 4 && ![408, 421, 425, 429].contains(answer.status)
+      mustPart = answer.isSuccess || isRefusal || answer.nodeErrorCode == notUpgraded
     }
     for (number, place) in places.enumerated() {
       state.callers[place].isUnderWay = false
