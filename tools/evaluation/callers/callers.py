@@ -1,7 +1,7 @@
 """Concurrent callers in Python: callers.py LIBRARY KIND CALLERS SECONDS URL...
 
-KIND is `payment` or `balance`. After a warm-up of a quarter of the time, it prints one line of JSON:
-the latency of each call in microseconds, and the seconds of real time and of processor time.
+KIND is `payment` or `balance`. After a warm-up of a quarter of the time, it prints one line of
+JSON: the latency of each call in microseconds, and the seconds of real time and of processor time.
 """
 
 import asyncio
