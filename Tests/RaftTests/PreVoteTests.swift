@@ -224,6 +224,48 @@ import Testing
       }
     }
   }
+
+  @Test func `of two nodes whose pre-votes cross only one campaigns`() {
+    var nodes = [RaftNode.test(nodeA), RaftNode.test(nodeB)]
+    for place in nodes.indices {
+      let other = nodes[1 - place].id
+      nodes[place].becomePreCandidate()
+      let answers = nodes[place].take(
+        .preVoteRequest(term: Term(2), last: EntryID(1, 1)), from: other)
+      #expect(answers.messages(to: other) == [.preVoteResponse(term: Term(2), granted: true)])
+      nodes[place].take(.preVoteResponse(term: Term(2), granted: true), from: other)
+    }
+    #expect(nodes.map(\.role) == [.candidate, .follower])
+    #expect(nodes[1].votingState == VotingState(term: Term(1), vote: nil))
+  }
+
+  @Test func `a node gives way only once`() {
+    var node = RaftNode.test(nodeB)
+    for role in [RaftRole.follower, .preCandidate] {
+      node.becomePreCandidate()
+      node.take(.preVoteRequest(term: Term(2), last: EntryID(1, 1)), from: nodeA)
+      #expect(node.role == role)
+    }
+  }
+
+  @Test func `a node that has withdrawn votes, and does not campaign`() {
+    var node = RaftNode.test()
+    node.isWithdrawn = true
+    #expect(node.takeTicks(100).messages(to: nodeB).isEmpty)
+    node.take(.voteRequest(term: Term(2), last: EntryID(1, 1), transfer: false), from: nodeB)
+    #expect(node.votingState.vote == nodeB)
+  }
+
+  @Test func `a candidate with a slow disk waits longer for its votes`() {
+    var node = RaftNode.test()
+    node.writeTicks = 30
+    node.becomePreCandidate()
+    node.take(.preVoteResponse(term: Term(2), granted: true), from: nodeB)
+    node.takeTicks(69)
+    #expect(node.role == .candidate)
+    node.takeTicks(11)
+    #expect(node.role == .preCandidate)
+  }
 }
 
 extension RaftMessage {

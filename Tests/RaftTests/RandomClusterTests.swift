@@ -17,7 +17,7 @@ import Testing
     count: Int, spare: Int
   ) {
     var total = FaultCounts()
-    let seeds = Self.seedsAsked ?? (count == 5 ? 70 : count == 2 ? 200 : 120)
+    let seeds = Self.seedsAsked ?? (count == 2 ? 200 : 120)
     for seed in 0..<seeds {
       do throws(Violation) {
         try run(count: count, spare: spare, seed: seed, &total)

@@ -303,7 +303,8 @@ import Testing
     #expect(node.progress[1].flow == .probe(isPaused: false))
     #expect(node.take(.propose(count: 1)).appends(to: nodeB) == [[2, 4]])
     let answer = RaftMessage.heartbeatResponse(term: Term(2), round: 1)
-    #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[2, 4]])
+    #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[2, 0]])
+    #expect(node.takeAck(2, from: nodeB).appends(to: nodeB).first == [2, 4])
   }
 
   @Test func `a follower that is unreachable at the election is not sent the whole log`() {
@@ -384,5 +385,18 @@ import Testing
     }
     node.take(.rejected(Term(2), previous: 0, .logEnd(last: .zero)), from: nodeB)
     #expect(node.role == .leader)
+  }
+
+  @Test func `the entries of an unanswered probe are not sent again`() {
+    var node = RaftNode.test()
+    node.win()
+    var effects = node.take(.propose(count: 3))
+    for round in 1...3 {
+      effects += node.take(.heartbeatResponse(term: node.term, round: UInt64(round)), from: nodeB)
+      effects += node.takeTicks(2)
+    }
+    // The probe arrives in two parts.
+    effects += node.takeAck(2, from: nodeB)
+    #expect(effects.appends(to: nodeB).filter { $0[1] > 0 } == [[1, 3]])
   }
 }

@@ -35,6 +35,10 @@ struct Progress: Hashable, Sendable {
   var flow = ProgressFlow.probe(isPaused: false)
   /// The last index of each unanswered append. Invariant: empty while probing.
   var window: InFlightWindow
+  /// The last entry that the current probe has carried; nil if it has carried none. Those entries
+  /// may still be on their way, so the probe is repeated without them. Invariant: nil while
+  /// replicating.
+  var probedThrough: LogIndex?
   /// Heartbeats that the member answered since it last acknowledged entries.
   private(set) var quietRounds = 0
   /// Ticks since the last message from the member.
@@ -60,6 +64,7 @@ struct Progress: Hashable, Sendable {
     self.next = next
     match = min(match, next.previous)
     flow = .probe(isPaused: false)
+    probedThrough = nil
     window.removeAll()
   }
 
@@ -72,7 +77,12 @@ struct Progress: Hashable, Sendable {
     window.remove(upTo: index)
     switch flow {
     case .probe:
-      next = index.next
+      // A long probe arrives in parts. If the rest is lost, the member refuses the next append. If
+      // only a repetition without entries has arrived, all of it is lost.
+      let probed: LogIndex = probedThrough.take() ?? .zero
+      let sent: LogIndex = index >= next ? max(index, probed) : index
+      if sent > index { window.add(sent) }
+      next = sent.next
       flow = .replicate
     case .replicate: next = max(next, index.next)
     }
@@ -91,7 +101,7 @@ struct Progress: Hashable, Sendable {
     }
   }
 
-  /// Handles the answer to a heartbeat: any earlier message has arrived or is lost.
+  /// Handles the answer to a heartbeat, after which an unanswered append may be lost.
   mutating func resume() {
     switch flow {
     case .probe: flow = .probe(isPaused: false)

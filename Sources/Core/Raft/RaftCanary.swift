@@ -10,4 +10,8 @@ package struct RaftCanary: OptionSet, Sendable {
   /// A leader commits entries of earlier terms by counting copies (the error that Raft figure 8
   /// shows).
   package static let commitsEarlierTerms = RaftCanary(rawValue: 1)
+  /// Two pre-candidates whose requests cross both campaign.
+  package static let splitsVotes = RaftCanary(rawValue: 2)
+  /// A leader sends the entries of an unanswered probe again after each heartbeat.
+  package static let repeatsProbes = RaftCanary(rawValue: 4)
 }

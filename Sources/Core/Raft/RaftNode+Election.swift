@@ -2,7 +2,8 @@ import Bytes
 
 /// Pre-votes (thesis §9.6) and votes (Raft §5.2, §5.4.1).
 extension RaftNode {
-  /// Answers whether this node would vote for `sender` in the term `asked`. Changes no state.
+  /// Answers whether this node would vote for `sender` in the term `asked`. Changes neither its
+  /// term nor its vote.
   mutating func receivePreVoteRequest(
     term asked: Term, last peerLast: EntryID, from sender: NodeID, into effects: inout [RaftEffect]
   ) {
@@ -11,6 +12,20 @@ extension RaftNode {
     answer(
       .preVoteResponse(term: isGranted ? asked : term, granted: isGranted), to: sender,
       into: &effects)
+    if isGranted, asked > term, givesWay(to: sender, last: peerLast) {
+      hasYielded = true
+      becomeFollower(term: term, leader: nil, into: &effects)
+    }
+  }
+
+  /// Whether this node ends its own pre-vote, because it has granted that of a node with a newer
+  /// log or a lower number.
+  ///
+  /// Two nodes whose requests cross would otherwise both campaign, each with its own vote, and wait
+  /// for a whole timeout. A node gives way only once, because the other one may be unable to win.
+  private func givesWay(to sender: NodeID, last peerLast: EntryID) -> Bool {
+    role == .preCandidate && !hasYielded && (peerLast != last || sender < id)
+      && !configuration.canary.contains(.splitsVotes)
   }
 
   /// Counts an answer. A majority of grants starts the campaign. A refusal with this node's term
@@ -52,7 +67,7 @@ extension RaftNode {
       return
     }
     setVotingState(VotingState(term: term, vote: sender))
-    timer.redraw()
+    timer.redraw(extraTicks: 2 * writeTicks)
     promise(response, to: sender, into: &effects)
   }
 

@@ -15,6 +15,7 @@ extension RaftNode {
     var target = transferTarget
     if role != .follower { timer.redraw() }
     if let leader {
+      hasYielded = false
       timer.restart()
       if let awaited = target {
         effects.append(.transferEnded(succeeded: awaited == leader))
@@ -86,7 +87,7 @@ extension RaftNode {
       return
     }
     state = .candidate(ballot)
-    timer.redraw()
+    timer.redraw(extraTicks: 2 * writeTicks)
     reportRole(into: &effects)
     for peer in voterSet.voters where peer != id {
       promise(
@@ -97,6 +98,7 @@ extension RaftNode {
   /// Becomes the leader and sends a heartbeat to all members at once. The caller then proposes a
   /// no-op entry (``RaftEffect/roleChanged``).
   mutating func becomeLeader(into effects: inout [RaftEffect]) {
+    hasYielded = false
     voterSet = VoterSet(membership, own: id)
     let fresh = Progress(
       match: .zero, next: last.index.next, inFlightMessagesMax: configuration.inFlightMessagesMax)

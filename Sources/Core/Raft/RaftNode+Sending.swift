@@ -59,8 +59,13 @@ extension RaftNode {
     switch leader.progress[position].flow {
     case .probe(isPaused: true): return
     case .probe(isPaused: false):
-      let count = countToSend(to: position, from: leader.progress[position].next)
+      let next: LogIndex = leader.progress[position].next
+      let isRepeated: Bool =
+        leader.progress[position].probedThrough != nil
+        && !configuration.canary.contains(.repeatsProbes)
+      let count: Int = isRepeated ? 0 : countToSend(to: position, from: next)
       guard count > 0 || evenIfEmpty else { return }
+      if count > 0 { leader.progress[position].probedThrough = next.advanced(by: count).previous }
       leader.progress[position].flow = .probe(isPaused: true)
       sendAppend(&leader, count: count, to: position, into: &effects)
     case .replicate:

@@ -70,7 +70,7 @@ extension RaftNode {
   /// that configuration, so that no other node can win. It does not count its own vote then (thesis
   /// §4.2.2, figure 4.6).
   var mayCampaign: Bool {
-    guard !isAbstaining, mayElect(last) else { return false }
+    guard !isAbstaining, !isWithdrawn, mayElect(last) else { return false }
     if voterSet.hasOwnVote { return true }
     return memberships.current.index > commit
       && memberships.previous?.membership.isVoter(id) ?? false

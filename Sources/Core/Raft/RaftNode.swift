@@ -58,6 +58,14 @@ package struct RaftNode: Sendable {
   /// Whether this node may help to elect a leader with an empty log, itself included. Such a leader
   /// begins a new history.
   package var mayFound = true
+  /// Whether the caller finds this node unable to lead. It then starts no campaign, but still
+  /// votes.
+  package var isWithdrawn: Bool = false
+  /// How long this node's storage has lately taken for a write. An election needs two writes in a
+  /// row, so a node that has voted waits longer for its result.
+  package var writeTicks: Int = 0
+  /// Whether this node has given way to another pre-candidate since it last followed a leader.
+  var hasYielded: Bool = false
   /// Ticks for which this node still helps nobody to be elected, because a leader may rely on that
   /// for its lease (thesis §6.4.1).
   var boundTicks = 0

@@ -85,8 +85,8 @@ struct ElectionTimer: Sendable {
   private(set) var ticks = 0
   /// Ticks at which the node campaigns or repeats its pre-vote requests.
   private(set) var limit: Int
-  /// Whether `limit` was shortened.
-  private var isHastened = false
+  /// Whether `limit` was shortened or extended.
+  private var isLimitTemporary = false
   /// Range from which `limit` is drawn.
   private let limits: ClosedRange<Int>
   private var generator: SeededGenerator
@@ -103,26 +103,28 @@ struct ElectionTimer: Sendable {
     return ticks >= limit
   }
 
-  /// Restarts the timer with the same limit, or with a new one if it was shortened.
+  /// Restarts the timer with the same limit, or with a new one if it was temporary.
   mutating func restart() {
-    if isHastened { redraw() } else { ticks = 0 }
+    if isLimitTemporary { redraw() } else { ticks = 0 }
   }
 
   /// Restarts the timer with the given limit.
   mutating func restart(limit: Int) {
-    (ticks, isHastened) = (0, false)
+    (ticks, isLimitTemporary) = (0, false)
     self.limit = limit
   }
 
   /// Shortens the limit to `ticksLeft` ticks from now, until the timer is restarted.
   mutating func hasten(ticksLeft: Int) {
     limit = min(limit, ticks + ticksLeft)
-    isHastened = true
+    isLimitTemporary = true
   }
 
-  /// Restarts the timer with a new random limit.
-  mutating func redraw() {
-    (ticks, isHastened) = (0, false)
-    limit = Int.random(in: limits, using: &generator)
+  /// Restarts the timer with a new random limit, to which `extraTicks` are added until the timer is
+  /// restarted.
+  mutating func redraw(extraTicks: Int = 0) {
+    ticks = 0
+    isLimitTemporary = extraTicks > 0
+    limit = Int.random(in: limits, using: &generator) + extraTicks
   }
 }

@@ -28,6 +28,8 @@ extension Replica {
         let first = Int(range.first.rawValue - firstIndex.rawValue)
         let last = Int(range.last.rawValue - firstIndex.rawValue)
         append(Array(batches[first...last]), into: &effects)
+      case .send where isFenced, .sendAfterPersist where isFenced, .sendEntries where isFenced:
+        break
       case .send(let message, let peer): effects.append(.send(.raft(message), to: peer))
       case .sendAfterPersist(let message, let peer):
         effects.append(.sendAfterStore(.raft(message), to: peer))

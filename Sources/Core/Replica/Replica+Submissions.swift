@@ -47,6 +47,10 @@ extension Replica {
       }
     }
     if let obstacle = obstacle(submission.reading), !mayPass(obstacle) {
+      // Only the ledger could tell that an earlier request has not made the payment.
+      if isLedgerStalled {
+        return answer(Array(repeating: .refused(.inDoubt), count: records.count))
+      }
       // The ledger may know the payment: then the client gets its result in spite of the obstacle.
       if !isNew { return unasked.append(submission) }
       return answer(refusals(of: records, because: obstacle))
@@ -90,6 +94,10 @@ extension Replica {
   /// Asks the ledger what could not be asked while it was away.
   mutating func askLedger(into effects: inout [ReplicaEffect]) {
     if isAskingLater { answerRecorded(into: &effects) }
+    resubmitUnasked(into: &effects)
+  }
+
+  mutating func resubmitUnasked(into effects: inout [ReplicaEffect]) {
     let waiting = unasked
     unasked.removeAll()
     for submission in waiting { submit(submission, into: &effects) }
@@ -141,7 +149,7 @@ extension Replica {
     case .leaderRefuses, .catchingUp: true
     case .noLeader: leaderlessSince.map { tick - $0 < leaderlessTicksMax } ?? true
     case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockUnfit, .clockAhead,
-      .logAhead, .clockSettling, .overloaded, .stalled, .behind, .notUpgraded:
+      .logAhead, .clockSettling, .overloaded, .stalled, .behind, .notUpgraded, .partStalled:
       false
     }
   }

@@ -134,6 +134,7 @@ package struct Replica {
   package var fitness: LeaderFitness
   /// Detects batches that are not committed or not applied for too long.
   var commitWatch = CommitStallDetector()
+  var stalls: Stalls
   /// The last term that this node led while a learner was in a later one, and since which tick.
   var learnerAhead: (term: Term, since: Int)?
   /// The leader's last refusal of this node's payments: reason and tick.
@@ -153,6 +154,7 @@ package struct Replica {
   ) {
     self.configuration = configuration
     fitness = LeaderFitness(configuration)
+    stalls = Stalls(configuration.raft)
     raft = RaftNode(
       configuration: configuration.raft, votingState: votingState, log: recovery.terms,
       commit: recovery.applied.index, memberships: recovery.memberships,
@@ -242,6 +244,7 @@ package struct Replica {
       // batch of that term.
       carryOut(batches: [], firstIndex: .zero, reading: reading, into: &effects)
       commitWatch.tick(tick, commit: raft.commit, last: raft.last.index)
+      reviewStalls(into: &effects)
       handOverIfUnfit()
       expire(into: &effects)
       expireReads(into: &effects)
@@ -358,6 +361,7 @@ package struct Replica {
   ) {
     switch message {
     case .history(let theirs): take(theirs, of: peer, into: &effects)
+    case .raft where isFenced, .append where isFenced: break
     case .raft(let raftMessage):
       if raftMessage.isVoteRequest,
         isAbstainingFromContradiction || isBarredFromFounding || !holdsNewestMark(peer)
@@ -408,6 +412,7 @@ package struct Replica {
     case .digest(let index, let digest):
       take(.hasLedger, of: peer, into: &effects)
       awaitMatch(digest, at: index, from: peer)
+      stalls.appliedByPeers[peer] = index
       digests.record(digest, at: index, from: peer)
       compareDigests(into: &effects)
     case .refused(let refusal):

@@ -115,6 +115,8 @@ package struct ReplicaConfiguration: Sendable {
   package var ledgerCanary: LedgerCanary = []
   /// A fault in the handling of restores that the simulator injects; nil everywhere else.
   package var historyCanary: HistoryCanary?
+  /// A fault in the handling of stalls that the simulator injects; nil everywhere else.
+  package var stallCanary: StallCanary?
   /// A fault that the simulator injects: a leader applies batches, and answers their clients, as
   /// soon as they are on its own disk.
   package var appliesUncommitted = false

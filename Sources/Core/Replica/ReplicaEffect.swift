@@ -13,6 +13,8 @@ package enum ReplicaNote: Hashable, Sendable {
   case peerRefused(NodeID, reason: String)
   /// A leadership transfer ended.
   case transferEnded(succeeded: Bool)
+  /// This leader begins to transfer its role, because this part of it lags behind the others.
+  case resigning(NodePart)
   /// The members changed with the entry at this index.
   case membersChanged(Membership, at: LogIndex)
   /// This node is no longer a member.

@@ -17,6 +17,8 @@ package enum PaymentObstacle: Hashable, Sendable {
   case outdated(Outdatedness)
   /// The disk is short of free space.
   case diskShort
+  /// This part of the node hangs, or is far slower than on the other nodes.
+  case partStalled(NodePart)
   /// The clock is not synchronized well enough, and the cluster's policy is to refuse payments
   /// then.
   case clockUnfit
@@ -55,6 +57,7 @@ extension Replica {
     if !raft.membership.includes(id) { return .notMember }
     if let historyObstacle { return historyObstacle }
     if fitness.isDiskShort { return .diskShort }
+    if let stalledPart { return .partStalled(stalledPart) }
     if !isClockFit(reading) { return .clockUnfit }
     let limit = configuration.hybridAheadNanosecondsMax
     if fitness.majorityClockOffset < -limit {

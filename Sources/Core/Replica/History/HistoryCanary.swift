@@ -6,4 +6,6 @@ package enum HistoryCanary: Sendable {
   case confirmsRetriesAlone
   /// The restore marks of peers are not compared with this node's.
   case ignoresRestoreMarks
+  /// A node that is known to be outdated still takes part in consensus.
+  case letsOutdatedNodesVote
 }

@@ -158,6 +158,12 @@ extension Replica {
   /// Returns the history that a peer has announced last.
   package func history(of peer: NodeID) -> PeerHistory? { histories.peers[peer] }
 
+  /// Whether an authenticated peer has proved that this node is outdated. It then takes no part in
+  /// consensus, so that it cannot form a second majority with other nodes of the old history.
+  var isFenced: Bool {
+    outdatedness?.isLasting == true && configuration.historyCanary != .letsOutdatedNodesVote
+  }
+
   /// Why this node's history is an abandoned one, or nil if it is not known to be.
   ///
   /// One voter decides that if its marks continue this node's. After two restores from one backup
@@ -173,14 +179,17 @@ extension Replica {
     let isRestoring: Bool =
       owesMark || raft.leader.flatMap { histories.peers[$0] }?.owedMarkCount ?? 0 > own.count
     let isOutnumbered: Bool = raft.voterSet.hasMajority { histories.diverged[ids[$0]] != nil }
+    var weaker: Outdatedness?
     for peer in raft.voterSet.voters {
       guard let found = histories.diverged[peer], found.isAuthenticated || raft.leader == nil,
         let marks = found.history.committedMarks, own.contains(marks) == false,
         isOutnumbered || !isRestoring && marks.supersedes(own)
       else { continue }
       let isLasting: Bool = found.isAuthenticated && !isRestoring && marks.supersedes(own)
-      return Outdatedness(peer: peer, marks: marks, isLasting: isLasting)
+      let proof = Outdatedness(peer: peer, marks: marks, isLasting: isLasting)
+      if isLasting { return proof }
+      weaker = weaker ?? proof
     }
-    return nil
+    return weaker
   }
 }

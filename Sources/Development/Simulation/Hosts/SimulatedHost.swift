@@ -61,6 +61,16 @@ final class SimulatedHost {
   var diskSlowness: Int64 = 1
   /// Additional duration of the next storage work, nanoseconds.
   var diskHang: Int64 = 0
+  /// Additional duration of all storage work, nanoseconds.
+  var diskDelay: Int64 = 0
+  /// The part of its node that finishes no work; nil if there is none.
+  var hungPart: NodePart?
+  /// Number of batches that other nodes have sent to it.
+  var sentBatchCount: Int = 0
+  /// Since when an authenticated peer has shown its node to be outdated, nanoseconds.
+  var outdatedSince: Int64?
+  /// Whether its node has asked for, or has helped, a leader since its last tick.
+  var hasTakenPart: Bool = false
   /// Why no process can start here again; nil if one can.
   var lostReason: String?
   /// Whether its durable bytes were changed or may be out of order. Majorities must not depend on

@@ -10,6 +10,10 @@ struct Link {
   var cloggedUntil: Int64 = 0
   /// Arrival time of the last frame, nanoseconds. Later frames of a stream arrive after it.
   var lastArrival: Int64 = 0
+  /// The bandwidth; nil if it has no limit.
+  var bytesPerSecond: Int64?
+  /// Virtual time until which earlier frames use up the bandwidth, nanoseconds.
+  var busyUntil: Int64 = 0
   /// Frames held back by a partition, in order.
   var held: [Frame] = []
 
@@ -92,9 +96,14 @@ struct SimulatedNetwork {
   }
 
   /// Arrival times of a frame's copies. Empty if the frame is lost or held back.
-  mutating func arrivals(of frame: Frame, now: Int64) -> [Int64] {
+  mutating func arrivals(of frame: Frame, now sent: Int64) -> [Int64] {
     sentCount += 1
     let position = frame.from * count + frame.to
+    var now: Int64 = sent
+    if let rate = links[position].bytesPerSecond {
+      now = max(sent, links[position].busyUntil) + Int64(frame.bytes.count) * Span.second / rate
+      links[position].busyUntil = now
+    }
     switch options.transport {
     case .stream:
       guard !links[position].isCut else {

@@ -1,56 +1,5 @@
 import Bytes
 
-/// A deliberate bug in the simulated system. The checkers must detect it.
-package enum Canary: String, Sendable, CaseIterable {
-  /// No deliberate bug.
-  case none
-  /// The hard state does not store the vote.
-  case voteNotPersisted = "vote-not-persisted"
-  /// A leader commits an entry of an earlier term by counting its copies (Raft figure 8).
-  case commitOfEarlierTerm = "commit-of-earlier-term"
-  /// A sync reports success without writing anything to stable storage.
-  case fsyncSkipped = "fsync-skipped"
-  /// The ledger does not remember which transaction ids it has applied.
-  case deduplicationOff = "deduplication-off"
-  /// The ledger does not recognize transaction ids that are no longer in its memory.
-  case oldIDsForgotten = "old-ids-forgotten"
-  /// The ledger searches for such an id in the wrong file.
-  case wrongFileSearched = "wrong-file-searched"
-  /// The ledger's fast loop for plain payments does not check ceilings.
-  case ceilingUnchecked = "ceiling-unchecked"
-  /// The ledger goes on with a group after a member that it rejects.
-  case groupAppliedInPart = "group-applied-in-part"
-  /// A hold expires when its time may be over, instead of when it certainly is.
-  case expiredEarly = "expired-early"
-  /// A refund does not count those before it.
-  case refundedAgain = "refunded-again"
-  /// An operation is applied although its date is closed.
-  case datedIntoClosedDay = "dated-into-closed-day"
-  /// A damaged log is truncated at the damage, as if the later batches had never existed.
-  case damageTakenForAbsence = "damage-taken-for-absence"
-  /// Peers accept a node that lost its disk under its old number.
-  case lostDiskAdmitted = "lost-disk-admitted"
-  /// Nodes with empty logs elect a leader without a check.
-  case secondLedger = "second-ledger"
-  /// The audit treats a batch as committed if a majority stores it, without comparing the terms of
-  /// the nodes (Raft figure 8).
-  case presenceCountsAlone = "presence-counts-alone"
-  /// The clock's drift allowance is smaller than the drift of its oscillator.
-  case boundTooSmall = "bound-too-small"
-  /// A leader answers its clients when their payments are on its own disk.
-  case answeredBeforeCommit = "answered-before-commit"
-  /// A leader raises the feature level although a member is down.
-  case downMemberCounted = "down-member-counted"
-  /// A client's record is logged before the log has the feature level that it needs.
-  case levelNotAwaited = "level-not-awaited"
-  /// After a restore, a node grants a read because it has applied the leader's index.
-  case equalIndexTrusted = "equal-index-trusted"
-  /// After a restore, a node confirms a retry from its own ledger.
-  case retryConfirmedAlone = "retry-confirmed-alone"
-  /// Nodes do not compare their restore marks.
-  case restoreMarkIgnored = "restore-mark-ignored"
-}
-
 /// How the network delivers messages.
 package enum Transport: String, Sendable {
   /// Like TCP: in order within a connection. A partition delays messages; they are lost only when
@@ -242,6 +191,8 @@ package struct SimulationOptions: Sendable {
   /// Whether nodes sign checkpoints.
   package var isSigning: Bool
 
+  /// What goes wrong after the world has settled; nil if nothing does.
+  package var breakage: Breakage?
   /// Whether a majority loses its disks after the world has settled.
   package var losesMajority: Bool
   /// Whether a majority is otherwise restored from an earlier backup.
@@ -265,6 +216,7 @@ package struct SimulationOptions: Sendable {
     isSigning = random.chance(150)
     losesMajority = random.chance(250)
     restoresMajority = random.chance(500)
+    breakage = random.pick(Breakage.allCases)
     var versions = SeededGenerator(seed: seed, concern: .levelOptions)
     levels = LevelOptions(&versions)
     if levels.earlierPermille > 0 { faults.upgradeMean = versions.pick([1, 2, 4]) * Span.second }
@@ -278,6 +230,7 @@ package struct SimulationOptions: Sendable {
   /// Disables all faults, for tests of the simulator itself.
   package mutating func calm() {
     faults = .none
+    breakage = nil
     (losesMajority, restoresMajority) = (false, false)
     levels = LevelOptions()
     network.lossPermille = 0
@@ -301,10 +254,15 @@ package struct SimulationOptions: Sendable {
     guard canary != .none else { return }
     nodeCount = random(3...5)
     (levels, faults.upgradeMean) = (LevelOptions(), 0)
+    breakage = nil
     switch canary {
     case .none: break
+    case .stalledLeaderStays: useOnly(.hungDisk)
+    case .slowLeaderResigns: useOnly(.slowDisks)
+    case .votesSplit: useOnly(.crossingVotes)
+    case .backlogRepeated: useOnly(.slowReturn)
     case .secondLedger: losesMajority = true
-    case .retryConfirmedAlone, .restoreMarkIgnored:
+    case .retryConfirmedAlone, .restoreMarkIgnored, .outdatedNodeVotes:
       (losesMajority, restoresMajority) = (false, true)
     case .equalIndexTrusted:
       // Below the level of restore marks, only the hashes protect reads.
@@ -359,6 +317,15 @@ package struct SimulationOptions: Sendable {
       clock.serverErrorNanoseconds = 20 * Span.microsecond
       clock.serverLatencyMax = 200 * Span.microsecond
     }
+  }
+
+  /// Settings with which three nodes soon meet a breakage, and no other fault.
+  private mutating func useOnly(_ wanted: Breakage) {
+    calm()
+    nodeCount = 3
+    activeNanoseconds = 2 * Span.second
+    network.transport = .stream
+    breakage = wanted
   }
 
   /// Settings with which all machines are upgraded soon, while clients ask for the new level.

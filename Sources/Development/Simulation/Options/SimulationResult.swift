@@ -76,6 +76,12 @@ package struct SimulationStatistics: Sendable {
   package var faults = [Int](repeating: 0, count: FaultKind.allCases.count)
   /// Longest time from the end of the faults until the cluster settled, nanoseconds.
   package var settledAfterMax: Int64 = 0
+  /// Breakages of a settled cluster.
+  package var breakageCount: Int = 0
+  /// Leaders that have begun to give up their role because of a stall.
+  package var resignationCount: Int = 0
+  /// Longest time from a breakage until payments were known to go on, nanoseconds.
+  package var resumedAfterMax: Int64 = 0
 
   /// All counters at zero.
   package init() {}
@@ -125,6 +131,9 @@ package struct SimulationStatistics: Sendable {
     diskFaultHits += other.diskFaultHits
     for position in faults.indices { faults[position] += other.faults[position] }
     settledAfterMax = max(settledAfterMax, other.settledAfterMax)
+    breakageCount += other.breakageCount
+    resignationCount += other.resignationCount
+    resumedAfterMax = max(resumedAfterMax, other.resumedAfterMax)
   }
 
   /// The counters as lines of text.
@@ -154,6 +163,8 @@ package struct SimulationStatistics: Sendable {
       "\(levelRaiseCount) feature levels raised after an upgrade, \(takenBackCount) nodes taken "
         + "back; payments that need the new level: \(newPaymentCount) acknowledged, "
         + "\(notUpgradedCount) refused for a member",
+      "\(breakageCount) breakages, after which payments went on within "
+        + "\(resumedAfterMax / Span.millisecond) ms; \(resignationCount) stalled leaders resigned",
       "settled within \(settledAfterMax / Span.millisecond) ms after the faults",
     ]
   }

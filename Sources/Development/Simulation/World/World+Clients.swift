@@ -30,9 +30,9 @@ extension World {
     }
   }
 
-  /// Sends payments together to a node.
-  func send(_ operations: [Int]) {
-    let host = placeForClients()
+  /// Sends payments together to the node at a position, or to any.
+  func send(_ operations: [Int], to position: Int? = nil) {
+    let host: Int = position ?? placeForClients()
     let calls = operations.map { workload.call($0, host: host, now: now) }
     schedule(.calls(calls[0]...calls[calls.count - 1]), in: clientLatency())
   }

@@ -38,6 +38,11 @@ extension World {
       configuration.historyCanary = .confirmsRetriesAlone
     }
     if options.canary == .restoreMarkIgnored { configuration.historyCanary = .ignoresRestoreMarks }
+    if options.canary == .outdatedNodeVotes { configuration.historyCanary = .letsOutdatedNodesVote }
+    if options.canary == .stalledLeaderStays { configuration.stallCanary = .keepsStalledLeader }
+    if options.canary == .slowLeaderResigns { configuration.stallCanary = .ignoresOtherDisks }
+    if options.canary == .votesSplit { configuration.raft.canary = .splitsVotes }
+    if options.canary == .backlogRepeated { configuration.raft.canary = .repeatsProbes }
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit
     configuration.features = features(of: host)
     configuration.members = host.configured

@@ -19,9 +19,7 @@ extension World {
     isSettling = true
     trace.note(now, "faults end")
     network.isCalm = true
-    for (frame, time) in network.mendAll(now: now) {
-      schedule(.frame(frame, life: hosts[frame.to].life), in: time - now)
-    }
+    mendLinks()
     for host in hosts {
       host.diskSlowness = 1
       host.diskHang = 0
@@ -43,6 +41,11 @@ extension World {
       }
     }
     mendClocks()
+    awaitRest()
+  }
+
+  /// Sends a new payment, and begins to check whether the cluster has settled.
+  func awaitRest() {
     probe = workload.begin(client: options.workload.clientCount, isPlain: true)
     expectTimeout(probe, 0)
     schedule(.settleCheck, in: Self.settleCheckInterval)

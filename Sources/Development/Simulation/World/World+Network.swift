@@ -10,10 +10,12 @@ extension World {
   static let silenceNanosecondsMax = 4 * Span.second
 
   func send(_ message: PeerMessage, from host: SimulatedHost, to peer: NodeID) {
+    if liveHistory != nil, case .raft = message { host.hasTakenPart = true }
     guard let target = self.host(of: peer)?.position,
       let connection = network[side: host.position, target].connection,
       let message = message.expressed(in: min(host.peerVersion, hosts[target].peerVersion))
     else { return }
+    if case .append(_, let batches) = message { hosts[target].sentBatchCount += batches.count }
     var writer = ByteWriter(capacity: 64)
     PeerFrame.encode(message, into: &writer)
     let frame = Frame(

@@ -29,6 +29,7 @@ extension World {
     guard host.life == life, let process = host.process else { return }
     schedule(.tick(host.position, life: life), in: Self.tickNanoseconds)
     act(host, life) { node, _ in node.tick() }
+    if liveHistory != nil { checkFence(of: host) }
     guard let reading = process.environment.readClock() else { return }
     check { () throws(Violation) in
       try checks.time.check(
@@ -177,6 +178,9 @@ extension World {
       }
     case .replica(.membersChanged(let membership, _)):
       host.membership = membership
+      trace.note(now, "node \(host.id.rawValue): \(note)")
+    case .replica(.resigning):
+      statistics.resignationCount += 1
       trace.note(now, "node \(host.id.rawValue): \(note)")
     case .replica(.segmentClosed): statistics.segmentCount += 1
     case .replica(let note): trace.note(now, "node \(host.id.rawValue): \(note)")

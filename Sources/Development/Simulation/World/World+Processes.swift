@@ -175,6 +175,7 @@ extension World {
     host.life += 1
     host.log = []
     host.catchUps = [:]
+    host.outdatedSince = nil
     if losesPower {
       host.mayBeTorn = true
       let isOrdered = !options.faults.reordersWrites || !reserveSuspect(host)

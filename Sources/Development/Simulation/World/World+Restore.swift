@@ -13,6 +13,8 @@ extension World {
   private static let restoreNanoseconds: Int64 = 1500 * Span.millisecond
   private static let requestInterval: Int64 = 60 * Span.millisecond
 
+  static let stoppedReason: String = "stopped"
+
   func restoreMajority() {
     let membership: Membership = membershipHistory.current
     let voters: [SimulatedHost] = membership.voters.compactMap(host(of:))
@@ -40,9 +42,7 @@ extension World {
     liveHistory?.hasBegun = true
     resumeInTurn(restored)
     sendRequests(for: faultRandom.span(0...3 * Span.second))
-    for (frame, time) in network.mendAll(now: now) {
-      schedule(.frame(frame, life: hosts[frame.to].life), in: time - now)
-    }
+    mendLinks()
     resumeInTurn(others)
     sendRequests(for: 2 * Span.second)
     for host in restored where faultRandom.chance(700) { stop(host) }
@@ -115,7 +115,7 @@ extension World {
   func stop(_ host: SimulatedHost) {
     if host.isUp { liveHistory?.stoppedLogs[host.position] = host.log }
     crash(host, losesPower: false, "stopped")
-    host.lostReason = "stopped"
+    host.lostReason = Self.stoppedReason
   }
 
   private func resumeInTurn(_ stopped: [SimulatedHost]) {
@@ -164,6 +164,23 @@ extension World {
       else { return "node \(host.id.rawValue) lacks the mark, and is not known to be outdated" }
     }
     return restored.first(where: \.isOutdated).map { "restored node \($0.id.rawValue) is outdated" }
+  }
+
+  /// Checks that a node which an authenticated peer has shown to be outdated is silent in
+  /// consensus, once it has had the time to give up its role.
+  func checkFence(of host: SimulatedHost) {
+    defer { host.hasTakenPart = false }
+    guard case .outdated(let proof)? = host.process?.node.snapshot().obstacle, proof.isLasting
+    else {
+      host.outdatedSince = nil
+      return
+    }
+    let since: Int64 = host.outdatedSince ?? now
+    host.outdatedSince = since
+    let graceTicks: Int = host.options.electionTicksMin + 5
+    if host.hasTakenPart, now - since > Int64(graceTicks) * Self.tickNanoseconds {
+      fail("an outdated node takes no part in consensus", "node \(host.id.rawValue)")
+    }
   }
 
   /// Records that a node has reported an outcome or granted a read.

@@ -46,6 +46,9 @@ extension World {
     guard host.life == life, let process = host.process, var work = process.ledgerWork else {
       return
     }
+    guard host.hungPart != .ledger else {
+      return schedule(.applied(host.position, life: life), in: Self.hangCheckInterval)
+    }
     process.ledgerWork = nil
     work.run()
     act(host, life) { node, _ in node.applied(work) }

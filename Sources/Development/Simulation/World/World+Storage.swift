@@ -15,7 +15,8 @@ extension World {
     process.environment.waiting = []
     let base = nodeRandom.span(30 * Span.microsecond...400 * Span.microsecond)
     schedule(
-      .stored(host.position, life: host.life), in: base * host.diskSlowness + host.diskHang)
+      .stored(host.position, life: host.life),
+      in: base * host.diskSlowness + host.diskHang + host.diskDelay)
     host.diskHang = 0
   }
 
@@ -23,6 +24,9 @@ extension World {
   /// receives the result.
   func finishStorage(_ host: SimulatedHost, _ life: Int) {
     guard host.life == life, let process = host.process, process.isStoring else { return }
+    guard host.hungPart != .disk else {
+      return schedule(.stored(host.position, life: life), in: Self.hangCheckInterval)
+    }
     repairBeforeCut(host, process.current)
     if host.disk.faults.failsNextSync { host.disk.faults.tearsInOrder = !mayScatter(host) }
     do {

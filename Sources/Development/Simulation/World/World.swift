@@ -104,6 +104,7 @@ package final class World {
   private func runToEnd() -> SimulationResult {
     begin()
     run { isSettled }
+    if violation == nil, let breakage = options.breakage { endure(breakage) }
     if violation == nil { check { () throws(Violation) in try checkEnd() } }
     if violation == nil, options.losesMajority { loseMajority() }
     if violation == nil, options.restoresMajority, !options.losesMajority { restoreMajority() }

@@ -187,7 +187,7 @@ extension APISchema {
       "",
       [
         "check": string(), "level": word("", ["problem", "warning"]), "node": string().orNull,
-        "finding": string(), "cure": string(),
+        "finding": string(), "cure": string(), "section": string(),
       ])
     let identity = object(
       "The principal and its rules are null if the client needs no credentials",

@@ -9,6 +9,7 @@ extension PaymentObstacle {
     case .contradicted: "contradicted"
     case .outdated: "outdated"
     case .diskShort: "disk_full"
+    case .partStalled(let part): "\(part)_stalled"
     case .clockUnfit: "clock_unfit"
     case .clockAhead: "clock_ahead"
     case .logAhead: "log_ahead"

@@ -17,12 +17,7 @@ extension Unavailability {
       self.init(
         "not_a_member",
         "this node is not a member of the cluster: it was removed, or is not added yet")
-    case .contradicted(let contradiction):
-      self.init(
-        "contradicted",
-        "the log of \(name(contradiction.peer)) contradicts this node's committed log at batch"
-          + " \(contradiction.index.rawValue), so this node neither votes nor accepts payments; run"
-          + " syncpay-audit verify on both data directories")
+    case .contradicted(let found): self.init(found, name: name(found.peer))
     case .outdated(let found): self.init(found, name: name(found.peer))
     case .diskShort:
       self.init(
@@ -30,6 +25,7 @@ extension Unavailability {
         retryAfterSeconds: Self.againSeconds)
       // 507 Insufficient Storage (RFC 4918 §11.5).
       status = 507
+    case .partStalled(let part): self.init(stalled: part)
     case .clockUnfit:
       self.init(
         "clock_unfit",
@@ -77,6 +73,21 @@ extension Unavailability {
     case .leaderRefuses(let reason): self.init(reason)
     case .notUpgraded(let shortfall): self.init(shortfall, name: name(shortfall.member))
     }
+  }
+
+  private init(_ contradiction: LogContradiction, name: String) {
+    self.init(
+      "contradicted",
+      "the log of \(name) contradicts this node's committed log at batch"
+        + " \(contradiction.index.rawValue), so this node neither votes nor accepts payments; run"
+        + " syncpay-audit verify on both data directories")
+  }
+
+  private init(stalled part: NodePart) {
+    self.init(
+      PaymentObstacle.partStalled(part).name,
+      "the \(part) of this node has stalled: it hangs, or is far slower than on the other nodes",
+      retryAfterSeconds: 1)
   }
 
   private init(_ found: Outdatedness, name: String) {

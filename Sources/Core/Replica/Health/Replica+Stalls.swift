@@ -1,0 +1,104 @@
+import Bytes
+import Raft
+
+/// A part of a node that can stall while the node still exchanges heartbeats.
+package enum NodePart: String, CaseIterable, Sendable {
+  case disk, ledger
+}
+
+/// Deliberate faults in the handling of stalls, which the simulator injects to test its checkers.
+package enum StallCanary: Sendable {
+  /// A leader keeps its role although its disk or its ledger lags.
+  case keepsStalledLeader
+  /// A leader gives up its role when its disk is slow, even if all disks are.
+  case ignoresOtherDisks
+}
+
+/// What a node knows of the progress of its own parts.
+struct Stalls {
+  var disk: LagDetector
+  var ledger: LagDetector
+  /// The last index that each peer has reported as applied.
+  var appliedByPeers: [NodeID: LogIndex] = [:]
+  /// Since when this node has led while a part of it lags, and how many transfers it has started.
+  var resigning: (sinceTick: Int, transferCount: Int)?
+  /// The least time by which a part must be later than the others to lag: two seconds, or two
+  /// election timeouts if that is longer.
+  let patienceTicks: Int
+
+  init(_ configuration: RaftConfiguration) {
+    patienceTicks = max(200, 2 * configuration.electionTicksMax)
+    disk = LagDetector(patienceTicks: patienceTicks)
+    ledger = LagDetector(patienceTicks: patienceTicks)
+  }
+
+  var laggingPart: NodePart? { disk.isLagging ? .disk : ledger.isLagging ? .ledger : nil }
+}
+
+/// Stalled disks and ledgers (<doc:0016-a-stalled-leader-resigns>).
+extension Replica {
+  /// The part of this node that lags behind the other nodes, or a disk whose flush takes very long
+  /// in any case; nil if there is none.
+  package var stalledPart: NodePart? {
+    flushTicks >= 5 * stalls.patienceTicks ? .disk : stalls.laggingPart
+  }
+
+  /// The age of the oldest write to the log that is not durable yet; 0 if there is none.
+  package var flushTicks: Int { stalls.disk.waitedTicks(at: tick) }
+
+  /// Compares this node's progress with that of the others. A node that lags does not want to lead.
+  mutating func reviewStalls(into effects: inout [ReplicaEffect]) {
+    // What is committed and not durable here is durable on a majority of the others.
+    let isDeaf: Bool = configuration.stallCanary == .ignoresOtherDisks
+    stalls.disk.tick(
+      tick, reached: raft.durable, due: raft.last.index,
+      others: isDeaf ? raft.last.index : raft.commit)
+    let due: LogIndex = ledgerDue
+    let others: LogIndex = due > state.last.index ? appliedByOthers : .zero
+    stalls.ledger.tick(tick, reached: state.last.index, due: due, others: others)
+    raft.writeTicks = min(stalls.disk.usualTicks, stalls.patienceTicks)
+    // If no other node is elected, this one may have the only log that can win.
+    let isNeeded: Bool = leaderlessSince.map { tick - $0 >= stalls.patienceTicks * 2 } ?? false
+    raft.isWithdrawn = isFenced || stalls.laggingPart != nil && !isNeeded
+    if isLedgerStalled { resubmitUnasked(into: &effects) }
+    if let part = stalls.laggingPart, raft.role == .leader {
+      resign(because: part, into: &effects)
+    } else {
+      stalls.resigning = nil
+    }
+  }
+
+  /// Whether the ledger stage has the ledger, and is not expected to return it soon.
+  var isLedgerStalled: Bool { isLedgerAway && stalls.ledger.isLagging }
+
+  /// The index that the ledger is expected to reach next.
+  private var ledgerDue: LogIndex {
+    // A ledger that waits for the repair of a file has its own way to hand over.
+    guard tick - unreadableTick > Self.unreadableTicksMax else { return .zero }
+    let ready: LogIndex = min(raft.commit, raft.durable)
+    // A follower that catches up may be far behind, so it only has to advance.
+    return raft.role == .leader ? ready : min(ready, state.last.index.next)
+  }
+
+  private var appliedByOthers: LogIndex {
+    let ids: [NodeID] = raft.voterSet.ids
+    return raft.voterSet.agreedIndex { stalls.appliedByPeers[ids[$0]] ?? .zero }
+  }
+
+  /// Transfers leadership, which needs neither this node's disk nor a new entry.
+  ///
+  /// One transfer follows the other without a gap, so that a slow successor can reach the end of
+  /// the log. If nobody takes the role, the leader pauses them, and goes on as well as it can.
+  private mutating func resign(because part: NodePart, into effects: inout [ReplicaEffect]) {
+    guard configuration.stallCanary != .keepsStalledLeader else { return }
+    let (since, count) = stalls.resigning ?? (tick, 0)
+    let isPause: Bool = (tick - since) / (2 * stalls.patienceTicks) % 2 == 1
+    guard !raft.isTransferring, !isPause else { return }
+    if count == 0 { effects.append(.note(.resigning(part))) }
+    stalls.resigning = (since, count + 1)
+    // The best successor comes first. It may be unable to campaign, so the others get their turns.
+    let others: [NodeID] = raft.membership.voters.filter { $0 != id }
+    let target: NodeID? = count == 0 || others.isEmpty ? nil : others[count % others.count]
+    raft.step(.transferLeadership(to: target), into: &raftEffects)
+  }
+}

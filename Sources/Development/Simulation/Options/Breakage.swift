@@ -1,0 +1,19 @@
+/// The one thing that goes wrong in a cluster that has settled.
+package enum Breakage: String, Sendable, CaseIterable {
+  /// No flush of one node ends.
+  case hungDisk
+  /// Each flush of one node takes seconds.
+  case crawlingDisk
+  /// The ledger stage of one node does not return.
+  case hungLedger
+  /// One link, or all links of one node, work in one direction only.
+  case oneWayLinks
+  /// One link carries only a few messages a second.
+  case narrowLink
+  /// Each flush of every node takes seconds.
+  case slowDisks
+  /// The leader's process ends, and the pre-votes of its two followers cross.
+  case crossingVotes
+  /// A node that has missed payments returns over narrow links.
+  case slowReturn
+}
