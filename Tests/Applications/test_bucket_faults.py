@@ -97,7 +97,8 @@ def test_forks_that_write_at_the_same_moment_get_separate_histories(site, store)
     for one, id in zip(old.histories(), ["new19", "old"], strict=True):
         assert f",{id}," in old.run("syncpay-audit", "timeline", one["history"], "--format=csv")
     old.cluster.pay("last")
-    old.back_up()
+    assert "will not choose this backup" in old.back_up()
+    assert "will not choose" not in new.back_up()
     assert ",new19," in old.run("syncpay-audit", "timeline", old.url, "--format=csv")
 
 

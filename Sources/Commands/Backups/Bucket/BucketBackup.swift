@@ -3,6 +3,7 @@ import TerminalKit
 import Audit
 package import Buckets
 import Bytes
+import LedgerRecords
 import SegmentLog
 
 /// Keeps a cluster's backup in a bucket up to date. It finds the history that the log continues, or
@@ -130,7 +131,9 @@ package final class BucketBackup {
     // of it.
     let end = try await SignedEnd(from: sources[0], trusted: trusted, isCurrent: isCurrent)
     for history in histories where history.damage == nil {
-      if let added = try await add(to: history, end, sources) { return added }
+      guard let added = try await add(to: history, end, sources) else { continue }
+      warnIfAbandoned(added, among: histories)
+      return added
     }
     let shared = try await sharedSegments(of: histories.first, with: sources[0])
     if shared.isEmpty, !allowsNewLedger {
@@ -152,7 +155,16 @@ package final class BucketBackup {
           + "\(reason ?? "the log continues no history in the bucket, as after a restore.") "
           + "\(new.url) begins, and the earlier histories are kept.")
     }
+    warnIfAbandoned(added, among: histories)
     return added
+  }
+
+  /// Warns if a restore that is given only the prefix would not choose this history.
+  private func warnIfAbandoned(_ own: BucketHistory, among histories: [BucketHistory]) {
+    guard let later = histories.first(where: { $0.marks.supersedes(own.marks) }) else { return }
+    Terminal.complain(
+      "warning: a restore from \(prefix) will not choose this backup, because \(later.summary). "
+        + "If that restored cluster was given up, restore from \(own.url), or use another prefix.")
   }
 
   /// Throws if the log shares no batch with what the bucket has under its cluster's name.

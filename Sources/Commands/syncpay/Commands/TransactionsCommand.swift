@@ -78,7 +78,8 @@ struct TransactionsCommand: OperatorCommand {
     try await nodes.withClient { client in
       let view = try await nodes.reach(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+      let current: [NodeAddress] = await Self.current(among: view.nodes, client)
+      let reader = Reader(client: client, nodes: current, timeout: nodes.timeoutDuration)
       var next = cursor
       var shown = 0
       // A page may have fewer payments than its limit, or none, if few match the filters.
@@ -100,6 +101,22 @@ struct TransactionsCommand: OperatorCommand {
       if shown == 0 { Terminal.noteEmptyPeriod(filter.query) }
       if let next { Terminal.note("More: --cursor \(next.printable)") }
     }
+  }
+
+  /// Skips the first nodes if a restore has made them outdated, unless all are, and warns of them.
+  private static func current(among nodes: [NodeAddress], _ client: NodeClient) async
+    -> [NodeAddress]
+  {
+    for (place, node) in nodes.enumerated() {
+      let readiness: Answer? = try? await client.send(
+        .get("/readyz"), to: node, within: .seconds(1))
+      guard readiness?.body?["code"]?.text == "outdated" else { return Array(nodes[place...]) }
+      Terminal.complain(
+        "warning: \(node.name) is outdated, and has payments that a restore has abandoned."
+          + (place == nodes.count - 1
+            ? " This list is not that of the live ledger." : " It is not used."))
+    }
+    return nodes
   }
 
   private func query(cursor: String?, limit: Int) -> [(String, String?)] {

@@ -73,7 +73,7 @@ extension HTTPProblem {
       "The cluster is changed only through a node's administration socket (admin.socket)")
   }
 
-  fileprivate static var paymentsElsewhere: HTTPProblem {
+  static var paymentsElsewhere: HTTPProblem {
     HTTPProblem(
       403, "payments_elsewhere", "Payments are accepted only by the HTTP listener, not here")
   }

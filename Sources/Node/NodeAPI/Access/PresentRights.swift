@@ -25,7 +25,7 @@ extension NodeResources {
       if error.status == 403, let renewed = await renewed(request) {
         return try await answerWithPresentRights(renewed, at: endpoint)
       }
-      answer = HTTPAnswer(error)
+      answer = HTTPAnswer(error.duringWrite(request, at: endpoint) ?? error)
     }
     guard request.admitAgain != nil else { return answer }
     let isRead = endpoint.hasBody ? (try? request.query.isDryRun) == true : endpoint.readsOnce

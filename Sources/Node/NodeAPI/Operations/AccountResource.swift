@@ -30,8 +30,10 @@ package enum ReadPurpose: Sendable {
   case shortRequest
   /// The response to a large batch request.
   case batchRequest
-  /// A page, a statement, the feed or the index.
+  /// A page, the feed or the index.
   case longRead
+  /// The text of a statement, which may take seconds in one piece.
+  case document
 
   /// Returns the purpose of a request that needs this many look-ups, and is not a long read.
   static func request(lookupCount: Int) -> ReadPurpose {

@@ -46,8 +46,7 @@ extension NodeResources {
     try await confirm(.linearizable)
     var approved: [TransactionID: UInt64] = [:]
     func approve(_ target: ClientOperation, senders: [AccountKey?]) {
-      let kinds: [EventKind] = [.detailedPayment, .hold, .adjustHold, .capture, .refund]
-      guard target.members.contains(where: { kinds.contains(type(of: $0).kind) }),
+      guard target.movesMoney,
         senders.allSatisfy({ first.scope?.mayPay(from: $0?.name ?? []) ?? true })
       else { return }
       approved[target.id] = target.fingerprint
@@ -95,5 +94,13 @@ extension JSONWriter {
     }
     endObject()
     if annotations.isTruncated { member("annotations_truncated", true) }
+  }
+}
+
+extension ClientOperation {
+  /// Whether it, or one of its legs, moves or reserves money.
+  var movesMoney: Bool {
+    let kinds: [EventKind] = [.detailedPayment, .hold, .adjustHold, .capture, .refund]
+    return members.contains { kinds.contains(type(of: $0).kind) }
   }
 }

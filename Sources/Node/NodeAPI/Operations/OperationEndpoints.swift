@@ -156,6 +156,7 @@ extension RequestParty {
   private func authorized(_ given: ClientOperation) throws(HTTPProblem) -> ClientOperation {
     var operation = given
     guard mayAdminister || operation.content.closing == nil else { throw .administrationElsewhere }
+    guard !isLocal || !operation.movesMoney else { throw .paymentsElsewhere }
     // Without a principal there are no rules.
     guard principal != nil else { return operation }
     for right in operation.content.rights { try require(right) }

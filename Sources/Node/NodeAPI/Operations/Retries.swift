@@ -121,6 +121,17 @@ extension HTTPProblem {
     "This node has an earlier request with the same transaction_id, but no leader confirms that "
       + "the cluster has it too; send the same request to another node", retryAfterSeconds: 1)
 
+  /// Converts a failed read of a request that makes operations; nil for other problems.
+  ///
+  /// A client takes a refusal for proof that its operation was not made. But a node that cannot
+  /// read the cluster's state knows nothing about an earlier request with the same id.
+  func duringWrite(_ request: EndpointRequest, at endpoint: Endpoint) -> HTTPProblem? {
+    guard code == "read_unconfirmed", EndpointDescription(endpoint)?.isOperation == true,
+      (try? request.query.isDryRun) != true
+    else { return nil }
+    return .retryUnchecked(because: self)
+  }
+
   static func retryUnchecked(because cause: HTTPProblem) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",
@@ -147,7 +158,7 @@ extension SubmissionResult {
     return switch obstacle {
     case .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: true
     case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockSettling, .overloaded,
-      .noLeader, .catchingUp, .stalled, .behind, .notUpgraded:
+      .noLeader, .catchingUp, .stalled, .behind, .notUpgraded, .partStalled:
       false
     }
   }

@@ -39,7 +39,7 @@ extension Endpoint {
       var statement: Statement = try await read()
       let created = node.wallNanoseconds()
       if node.identity.isSandbox { statement.sandboxTime = created }
-      let text = try await node.readFiles(for: .longRead) { [statement] _ in
+      let text = try await node.readFiles(for: .document) { [statement] _ in
         Result { () throws(StatementError) in try statement.text(form.format, created: created) }
       }
       switch text {

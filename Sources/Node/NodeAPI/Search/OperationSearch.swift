@@ -121,7 +121,7 @@ private struct OperationSearch: Sendable {
   {
     let index = try node.index
     guard index.terms.isOn else { return try await scanForCandidates(among: events, index) }
-    let clauses = query.filter.clauses.filter { $0.allSatisfy(index.terms.has) }
+    let clauses = (query.filter.clauses + narrowing).filter { $0.allSatisfy(index.terms.has) }
     let (sequences, rest) = try await index.read(store) {
       var rest = events
       let found = try store.candidates(
@@ -135,6 +135,21 @@ private struct OperationSearch: Sendable {
     } catch {
       throw HTTPProblem(error)
     }
+  }
+
+  /// A clause that limits a search by prefix or amount to the reader's own accounts. Without it,
+  /// the operations of other tenants would be candidates, and a page that ends early would show
+  /// that.
+  private var narrowing: [[SearchTerm]] {
+    let isWide: Bool = query.filter.clauses.joined().contains {
+      [.prefix, .amount].contains($0.kind)
+    }
+    guard isWide, let prefixes = party.prefixes else { return [] }
+    // The index has only the prefixes that end in a slash.
+    let terms: [SearchTerm] = prefixes.compactMap { prefix in
+      prefix.lastIndex(of: UInt8(ascii: "/")).map { SearchTerm(.prefix, prefix[...$0]) }
+    }
+    return terms.count == prefixes.count ? [terms] : []
   }
 
   /// Finds the next candidates by scanning the log, without the index.

@@ -52,6 +52,7 @@ extension NodeGateway: AccountResource {
       case .shortRequest: try await environment.readers.runIfActive(work)
       case .batchRequest: try await environment.responses.runBelowPayments(work)
       case .longRead: try await environment.scans.runBelowPayments(work)
+      case .document: try await environment.documents.runBelowPayments(work)
       }
     }
     var deadline: ContinuousClock.Instant?

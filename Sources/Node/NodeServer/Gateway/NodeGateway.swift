@@ -240,17 +240,23 @@ final class NodeGateway: PaymentResource, LedgerResource {
 
 extension NodeGateway: MetricsResource {
   func metrics(ledger: String?, index: IndexState?) async -> [MetricFamily] {
+    let node: RuntimeStatus = environment.currentSnapshot()
+    // The metrics must not wait for the part whose stall they report.
+    let hasLedger: Bool = node.stalledPart != .ledger
     let scrape = Scrape(
-      node: environment.currentSnapshot(), clock: environment.readClock(),
+      node: node, clock: environment.readClock(),
       counters: environment.counters, disk: environment.disk.current,
-      scrub: environment.scrub.progress, segments: try? await segments(),
-      ledger: try? await core.withLedger(isLong: true) {
-        (
-          $0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts,
-          $0.forcedCount
-        )
-      },
-      idFilter: try? await core.withLedger(isLong: true) { $0.idFilterLoad },
+      scrub: environment.scrub.progress,
+      segments: node.stalledPart == .disk ? nil : try? await segments(),
+      ledger: !hasLedger
+        ? nil
+        : try? await core.withLedger(isLong: true) {
+          (
+            $0.totals(), $0.operationsByOutcome, $0.openResultsByteCount, $0.holdCounts,
+            $0.forcedCount
+          )
+        },
+      idFilter: !hasLedger ? nil : try? await core.withLedger(isLong: true) { $0.idFilterLoad },
       witnesses: environment.evidence.witnesses.standings, identity: identity,
       backupSeconds: backups.seconds, ledgerIdentity: ledger,
       lostResultsCount: environment.results.lostCount, index: index,

@@ -23,6 +23,8 @@ struct NodePools: Sendable {
   let responses = started(1)
   /// Reads the log for lists of payments and for backups, and writes the text of pages.
   let scans = started(2)
+  /// Writes the text of statements, so that pages and the feed do not wait behind them.
+  let documents = started(2)
   /// Reads the log for followers that are behind.
   let catchUp = started(1)
   /// Scrubs and archives segments, and writes snapshots.
@@ -50,7 +52,7 @@ struct NodePools: Sendable {
   func stop() async {
     for pool in [
       evidence, background, batches, ledger, searches, lists, lookups, indexer, storage, readers,
-      responses, scans, catchUp, proofs, results,
+      responses, scans, documents, catchUp, proofs, results,
     ] {
       try? await pool.shutdownGracefully()
     }
