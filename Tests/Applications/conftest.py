@@ -185,7 +185,8 @@ class Cluster:
         self.ports = [reserve_port() for _ in range(2 * count)]
         scheme = "https" if ca else "http"
         self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports[:count]]
-        self.processes = {}
+        # The process of each node, and its environment.
+        self.processes, self.variables = {}, {}
 
     def start(self, n, program="syncpayd", *flags):
         peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
@@ -195,7 +196,8 @@ class Cluster:
             *(setting.replace("{n}", str(n)) for setting in self.settings),
         ]  # fmt: skip
         log = f"{self.directory}/node{n}.log"
-        self.processes[n] = NodeProcess([f"{BIN}/{program}", *flags], settings, log, {})
+        variables = self.variables.get(n, {})
+        self.processes[n] = NodeProcess([f"{BIN}/{program}", *flags], settings, log, variables)
 
     def http(self, n=0, key=None):
         headers = {"Authorization": f"Bearer {key}"} if key else {}

@@ -98,11 +98,8 @@ package struct NodeArguments: ParsableArguments {
     signal(SIGHUP, SIG_IGN)
     // No other user may open the administration socket, or anything else that the node creates.
     _ = umask(umask(0o077) | 0o007)
-    NodeLog.level.withLock { [loaded] in $0 = loaded.logLevel }
-    LoggingSystem.bootstrap { [loaded] in NodeLog(label: $0, isJSON: loaded.isLogJSON) }
-    let logger = Logger(label: loaded.name)
-    logger.notice("syncpayd starts", metadata: Self.build)
-    if loaded.isLogJSON { CrashMessage.prepare { NodeLog.lastLine($0, node: loaded.name) } }
+    let logger: Logger = beginLog(loaded)
+    defer { LogQueue.standardError.flush() }
     if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
     let hangups = await UnixSignalsSequence(trapping: .sighup)
     let reloading = Task { [self] in
@@ -126,6 +123,19 @@ package struct NodeArguments: ParsableArguments {
     } catch {
       throw failure("\(error)")
     }
+  }
+
+  private func beginLog(_ settings: NodeSettings) -> Logger {
+    NodeLog.level.withLock { $0 = settings.logLevel }
+    LoggingSystem.bootstrap { NodeLog(label: $0, isJSON: settings.isLogJSON) }
+    let logger = Logger(label: settings.name)
+    LogQueue.standardError.onDropped { count in
+      logger.error(
+        "log messages were dropped, because nobody read them", metadata: ["count": "\(count)"])
+    }
+    logger.notice("syncpayd starts", metadata: Self.build)
+    if settings.isLogJSON { CrashMessage.prepare { NodeLog.lastLine($0, node: settings.name) } }
+    return logger
   }
 
   private func load(_ environment: [String: String]) async throws(SettingsProblem) -> NodeSettings {
@@ -171,7 +181,9 @@ private struct StartErrorLog {
   let isJSON: Bool
 
   func write(_ sentence: String, node: String = "", isWarning: Bool = false) {
+    LogQueue.standardError.flush()
     guard isJSON else { return Terminal.complain((isWarning ? "warning: " : "") + sentence) }
     NodeLog.write(sentence, level: isWarning ? .warning : .critical, node: node)
+    LogQueue.standardError.flush()
   }
 }

@@ -1,7 +1,7 @@
 import Glibc
-import HostFiles
 import HybridTime
 import Logging
+import NodeServer
 import PlainText
 import Synchronization
 
@@ -48,7 +48,7 @@ struct NodeLog: LogHandler {
     clock_gettime(CLOCK_REALTIME, &now)
     let nanoseconds = Int64(clamping: Int128(now.tv_sec) * 1_000_000_000 + Int128(now.tv_nsec))
     let line = line(TimeText.text(nanoseconds: nanoseconds), level, node, message, fields)
-    _ = HostOutput.write(line + [0x0a], to: STDERR_FILENO)
+    LogQueue.standardError.write(line + [0x0a])
   }
 
   /// Returns a line of JSON as a format of strftime(3).

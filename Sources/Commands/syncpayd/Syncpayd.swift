@@ -19,7 +19,7 @@ struct Syncpayd: AsyncParsableCommand {
       Exit status: 0 stopped as requested; 1 cannot start; 9 a newer version wrote the data \
       directory; 70 halted after a failure (the disk failed, or two nodes hold different \
       histories): find the cause, and remove the file 'halted' from the data directory; 71 too \
-      little memory.
+      little memory; 74 stopped without waiting for a disk that hangs.
       """,
       page: "Configuration"),
     version: CommandLineTool.version(of: "syncpayd"))

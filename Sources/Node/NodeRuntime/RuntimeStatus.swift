@@ -67,6 +67,10 @@ package struct RuntimeStatus: Sendable {
   package var isBarredFromFounding: Bool
   /// Why the node accepts no payments now; `nil` if it accepts them.
   package var obstacle: PaymentObstacle?
+  /// The part of the node that has stalled; nil if none has.
+  package var stalledPart: NodePart?
+  /// The age of the oldest write to the log that is not durable yet; 0 if there is none.
+  package var flushNanoseconds: Int64
   /// The ledger's time, by which holds expire and windows are measured.
   package var ledgerTime: LedgerTime
   /// The transactions that are no longer in the ledger's memory; `nil` if there are none.
@@ -108,7 +112,9 @@ extension ReplicaDriver {
       faults: replica.raft.faults,
       stampRefusals: replica.stampRefusals,
       isAbstaining: replica.raft.isAbstaining, isBarredFromFounding: replica.isBarredFromFounding,
-      obstacle: replica.obstacle(clock.reading(now)), ledgerTime: replica.state.time,
+      obstacle: replica.obstacle(clock.reading(now)), stalledPart: replica.stalledPart,
+      flushNanoseconds: Int64(replica.flushTicks) * timing.tickNanoseconds,
+      ledgerTime: replica.state.time,
       oldTransactions: replica.state.oldTransactions,
       membersSequence: replica.membersSequence, publicKeys: replica.publicKeys,
       featureLevels: featureLevels, progress: replica.raft.progress, peers: peers.peers,

@@ -161,6 +161,9 @@ extension NodeAssembly {
       + (snapshot.obstacle == nil ? "accepts payments" : "accepts no payments")
   }
 
+  /// Whether the node's disk or ledger has stalled.
+  var isStalled: Bool { environment.snapshotIfPublished()?.stalledPart != nil }
+
   /// Serves clients until graceful shutdown. Calls `onListening` when they can connect.
   func serve(onListening: @escaping @Sendable () -> Void) async throws {
     let threads = settings[.httpThreads]

@@ -28,7 +28,13 @@ package struct NodeService: Service {
     let running = try await start()
     let watchdog = manager.watch { await running.state() }
     var failure: (any Error)?
-    do { try await running.serve { manager.notify("READY=1") } } catch { failure = error }
+    let shutdown = ShutdownWatch(logger: logger) { running.isStalled }
+    defer { shutdown.end() }
+    await withGracefulShutdownHandler {
+      do { try await running.serve { manager.notify("READY=1") } } catch { failure = error }
+    } onGracefulShutdown: {
+      shutdown.begin()
+    }
     watchdog?.cancel()
     await manager.patiently(status: { "STOPPING=1\nSTATUS=stopping" }) { await running.stop() }
     if let failure { throw failure }
@@ -61,6 +67,7 @@ package struct NodeService: Service {
     await saved
     guard !Task.isCancelled else { return }
     logger.notice("stopped before the node had started")
+    LogQueue.standardError.flush()
     _exit(0)
   }
 }

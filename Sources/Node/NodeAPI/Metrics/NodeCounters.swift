@@ -49,6 +49,8 @@ package final class NodeCounters: Sendable {
   ]
   /// When this node's certificates expire, seconds since 1970.
   package let certificateEnds = Mutex<[TLSListener: Int64]>([:])
+  /// Whether each listener's certificate files cannot be loaded now.
+  package let hasUnusableCertificates = Mutex<[TLSListener: Bool]>([:])
   /// Time from a submission to its outcome, while this node led and while it did not.
   package let (leaderSeconds, followerSeconds) = (Histogram(), Histogram())
 

@@ -144,7 +144,7 @@ struct OperatorLog {
       logger.error(
         "a peer's ledger differs from this node's",
         metadata: ["peer": "\(name(peer))", "index": "\(index.rawValue)"])
-    case .ledgerElsewhere, .levelRaised, .levelMissing, .membersUnfit: writeRare(note)
+    case .ledgerElsewhere, .levelRaised, .levelMissing, .membersUnfit, .resigning: writeRare(note)
     case .segmentClosed(let first, let last):
       logger.info(
         "segment sealed", metadata: ["first": "\(first.rawValue)", "last": "\(last.rawValue)"])
@@ -165,6 +165,10 @@ struct OperatorLog {
         members with this version, then run syncpay cluster finalize
         """,
         metadata: ["kind": "\(kind)", "feature_level": "\(level)"])
+    } else if case .resigning(let part) = note {
+      logger.warning(
+        "this node gives up leadership, because a part of it has stalled",
+        metadata: ["part": "\(part)"])
     } else if case .membersUnfit = note {
       logger.error(
         """

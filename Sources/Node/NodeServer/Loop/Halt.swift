@@ -19,6 +19,7 @@ enum Halt {
     // The disk may hang.
     HostThread.detached {
       DirectoryMark.halted.write(reason, in: directory)
+      LogQueue.standardError.flush()
       _exit(status)
     }
     sleep(2)

@@ -31,6 +31,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let readers: NIOThreadPool
   let responses: NIOThreadPool
   let scans: NIOThreadPool
+  let documents: NIOThreadPool
   let scrub: ScrubService
   let results: ResultsRepair
   let disk: DiskWatch
@@ -118,6 +119,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
     (self.corrected, self.logger, self.counters) = (corrected, logger, counters)
     (stages, readers, scans) = (pools.stages(loop), pools.readers, pools.scans)
     responses = pools.responses
+    documents = pools.documents
     directory = settings.dataDirectory
   }
 

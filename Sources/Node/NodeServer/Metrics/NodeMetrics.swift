@@ -64,7 +64,7 @@ struct NodeMetric: Sendable {
 package enum NodeMetrics {
   static let all: [NodeMetric] =
     identity + requests + security + payments + raft + log + evidence + witnesses + clocks + upkeep
-    + process
+    + liveness + process
 
   /// Output of `syncpayd --metrics`.
   package static var text: String { MetricText.list(all.map(\.metric)) }

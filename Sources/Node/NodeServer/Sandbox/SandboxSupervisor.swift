@@ -42,6 +42,7 @@ package final class SandboxSupervisor: Sendable {
   /// Ends the process and removes its data. Replacing the process with `rm` first stops all threads
   /// that could still create files.
   package func end() -> Never {
+    LogQueue.standardError.flush()
     let words: [String] = ["rm", "-rf", "--", directory]
     for program in ["/bin/rm", "rm"] { execvp(program, words.map { strdup($0) } + [nil]) }
     _exit(1)

@@ -93,6 +93,7 @@ final class CertificateWatch: @unchecked Sendable {
     }
     let end = watched.identity.current.end
     counters.certificateEnds.withLock { $0[watched.listener] = end }
+    counters.hasUnusableCertificates.withLock { $0[watched.listener] = watched.problem.isLogged }
     let days = (end - clock.seconds) / 86_400
     if end < clock.seconds {
       if watched.warnedDays > 0 {

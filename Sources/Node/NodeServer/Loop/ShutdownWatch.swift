@@ -1,0 +1,61 @@
+import Glibc
+import HostFiles
+import Logging
+import Synchronization
+
+/// Ends a process whose graceful shutdown waits for a disk or a ledger that hangs.
+///
+/// Nothing is lost by that, because what is not durable was never acknowledged.
+final class ShutdownWatch: Sendable {
+  /// The time in which a stalled node hands its role over and responds to its clients.
+  private static let stalledPatience: Duration = .seconds(5)
+  /// The time for any shutdown, with its snapshot. The packages allow 90 s before they kill.
+  private static let patience: Duration = .seconds(80)
+
+  private let isOver = Atomic(false)
+  private let isStalled: @Sendable () -> Bool
+  private let logger: Logger
+
+  init(logger: Logger, isStalled: @escaping @Sendable () -> Bool) {
+    self.logger = logger
+    self.isStalled = isStalled
+  }
+
+  /// Begins to watch, on a thread of its own, because the stall may hold up all pools.
+  func begin() {
+    let began: ContinuousClock.Instant = .now
+    HostThread.detached { [self] in
+      while !isOver.load(ordering: .relaxed) {
+        if .now - began > (isStalled() ? Self.stalledPatience : Self.patience) { abort() }
+        usleep(100_000)
+      }
+    }
+  }
+
+  /// Notes that the shutdown has ended by itself.
+  func end() { isOver.store(true, ordering: .relaxed) }
+
+  /// The kernel keeps a process, with its sockets, until its flush returns. So this closes them
+  /// first: otherwise clients would wait for a node that is gone.
+  private func abort() -> Never {
+    if let directory = opendir("/proc/self/fd") {
+      while let entry = readdir(directory) {
+        let name: String = withUnsafeBytes(of: entry.pointee.d_name) {
+          String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+        }
+        // Standard error may be a socket too.
+        if let descriptor = Int32(name), descriptor > STDERR_FILENO {
+          shutdown(descriptor, Int32(SHUT_RDWR))
+        }
+      }
+    }
+    // The log may be a file on the same disk.
+    HostThread.detached { [logger] in
+      logger.critical("stopping at once, because the node's disk or ledger does not respond")
+      LogQueue.standardError.flush()
+      _exit(HostOutput.failureStatus)
+    }
+    sleep(2)
+    _exit(HostOutput.failureStatus)
+  }
+}
