@@ -3,9 +3,10 @@
 
 Each node runs in its own network namespace, with its own disk (tmpfs) and a system clock controlled
 by libfaketime. Faults: SIGKILL, SIGSTOP, SIGTERM with other settings at the next start, all nodes
-killed at once, cut links, slow links (through a relay in this process), full disks, clocks that
-jump by up to a day, leadership transfers, members that are added, replaced and removed, and
-certificates, authorities and evidence keys that are replaced while the nodes run.
+killed at once, cut links, slow links (through a relay in this process), full and hung disks, log
+pipes that nobody reads, clocks that jump by up to a day, leadership transfers, members that are
+added, replaced and removed, and certificates, authorities and evidence keys that are replaced while
+the nodes run.
 
 This script records which payments were acknowledged, independently of the nodes. At the end each of
 them must be in the log files exactly once, and `syncpay-audit verify` must find no fault and no
@@ -20,6 +21,7 @@ Needs root, iproute2 and libfaketime. Exit status: 0 all promises were kept; 1 o
 import argparse
 import asyncio
 import errno
+import fcntl
 import glob
 import http.client
 import json
@@ -31,10 +33,12 @@ import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 import chaos_operations
 import chaos_readers
 from node_process import NodeProcess, flattened
+from slow_flush import SlowDisks
 
 FIRST = 3  # Number of voters that start the cluster.
 LAST = 9  # Highest number that a new member can get.
@@ -204,6 +208,17 @@ class Node:
         sh("mount", "-t", "tmpfs", "-o", "size=3g", "tmpfs", self.home)
         chaos.certificates.issue(n)
         self.jump(0)
+        self.pipe, self.isRead = f"{chaos.directory}/pipe{n}", threading.Event()
+        self.isRead.set()
+        os.mkfifo(self.pipe)
+        threading.Thread(target=self.collect, args=(os.open(self.pipe, os.O_RDWR),), daemon=True).start()
+
+    def collect(self, pipe):
+        """Copies the node's messages from a small pipe to its log file, while `isRead` is set."""
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 4096)
+        with open(self.log, "ab", buffering=0) as log:
+            while self.isRead.wait():
+                log.write(os.read(pipe, 4096))
 
     def jump(self, seconds):
         with open(self.clock + ".new", "w") as file:
@@ -234,6 +249,8 @@ class Node:
             os.environ, LD_PRELOAD=self.chaos.faketime, FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_CACHE_DURATION="1",
             FAKETIME_DONT_FAKE_MONOTONIC="1", DONT_FAKE_MONOTONIC="1")
         environment.pop("FAKETIME", None)
+        disk = self.chaos.disks.variables(self.n)
+        environment |= disk | {"LD_PRELOAD": f"{self.chaos.faketime} {disk['LD_PRELOAD']}"}
         space = self.chaos.network.space(self.n)
         # HAZARD: Swift finds its arguments by their position before the environment, and a
         # preloaded library moves the environment. `env` runs in between, so that the library moves
@@ -242,7 +259,7 @@ class Node:
 
     def start(self, *flags):
         words, environment = self.program()
-        self.process = NodeProcess([*words, *flags], flattened(self.settings()), self.log, environment)
+        self.process = NodeProcess([*words, *flags], flattened(self.settings()), self.pipe, environment)
 
     def send(self, number):
         if self.process and self.process.poll() is None:
@@ -313,6 +330,7 @@ class Chaos:
             tell(f"Network namespaces cannot be created here: {error}")
             sys.exit(3)
         self.relay = Relay(self.network)
+        self.disks = SlowDisks(Path(self.directory))
         self.certificates = Certificates(f"{self.bin}/syncpay", self.directory)
         self.nodes = {}
         for n in range(1, FIRST + 1):
@@ -374,7 +392,7 @@ class Chaos:
         faults = {
             "kill": 4, "pause": 3, "restart": 3, "all": 1, "isolate": 3, "one way": 2, "slow link": 2, "full disk": 1,
             "clock": 3, "transfer": 2, "member": 2, "certificate": 2, "authority": 1,
-            "evidence key": 3}
+            "evidence key": 3, "hung disk": 2, "full log pipe": 1}
         kind = rng.choices(list(faults), list(faults.values()))[0]
         self.counts[kind] = self.counts.get(kind, 0) + 1
         self.say(f"{kind}: node {node.n}, {span:.1f} s")
@@ -410,6 +428,12 @@ class Chaos:
             fill(f"{node.home}/filler")
             time.sleep(span + 2)
             os.remove(f"{node.home}/filler")
+        elif kind == "hung disk":
+            self.disks.delay(node.n, 3600)
+            time.sleep(span + 3)
+            self.disks.delay(node.n, 0)
+        elif kind == "full log pipe":
+            self.fillPipe(node, span + 3)
         elif kind == "clock":
             node.jump(int(rng.choice([-1, 1]) * 10 ** rng.uniform(0, 4.9)))
             time.sleep(span)
@@ -425,6 +449,20 @@ class Chaos:
         elif kind == "member":
             # Keep node 1, because its links go through the relay.
             self.change(rng.choice([one for one in self.members() if one.n != 1]))
+
+    def fillPipe(self, node, seconds):
+        """Stops reading a node's messages, and makes it log failed requests. It must go on responding."""
+        node.isRead.clear()
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            try:
+                node.get("/nothing", seconds=20)
+            except TimeoutError:
+                self.fail(f"node {node.n} does not respond while its log is not read")
+            except (OSError, http.client.HTTPException):
+                pass  # It may still be starting.
+            time.sleep(0.05)
+        node.isRead.set()
 
     def command(self, *arguments):
         """Runs an operator command. A refusal by the cluster is not always a failure."""

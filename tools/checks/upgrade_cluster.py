@@ -54,7 +54,7 @@ class Node(chaos.Node):  # type: ignore[misc]
         self.name = f"node{number}"
         self.url = f"http://{cluster.network.address(number)}:{chaos.HTTP}"
         self.home = self.data = f"{cluster.directory}/{self.name}"
-        self.log = f"{self.data}.log"
+        self.log = self.pipe = f"{self.data}.log"
         self.programs = cluster.old
         self.process: subprocess.Popen[bytes] | None = None
         self.isOut = number not in FOUNDERS
