@@ -25,6 +25,8 @@ def test_every_alert_fires_is_silent_and_is_explained():
     }
     page = (ROOT / "Sources/Manual/Guides/Troubleshoot.md").read_text()
     assert re.findall(r"^### (Syncpay\w+)\n\n\S", page, re.MULTILINE) == names
+    runbooks = [alert["annotations"]["runbook"] for alert in ALERTS]
+    assert runbooks == [f"Troubleshoot.md#{name.lower()}" for name in names]
 
 
 def test_alerts_and_panels_use_metrics_that_exist():

@@ -35,6 +35,8 @@ import Testing
       ("damage_last_timestamp_seconds", 1e9 - 60, "warning disks"),
       ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e4, "problem access"),
       ("api_key_next_expiry_timestamp_seconds", 1e9 + 9e5, "warning access"),
+      ("log_flush_age_seconds", 2, "problem flushes"),
+      (#"tls_files_unusable{listener="peer"}"#, 1, "problem certificates"),
       ("index_stopped", 1, "warning index"), ("index_lag_events", 1e6, "warning index"),
       ("clock_bound_seconds", 0.2, "warning clocks"),
       ("clock_correction_seconds", -5, "warning clocks"),
@@ -65,5 +67,14 @@ import Testing
     #expect(findings([:], open) == ["problem access", "warning access"])
     (open.needsCredentials, open.hasPlainClients) = (true, false)
     #expect(findings([:], open).isEmpty)
+  }
+
+  @Test func `a refusal behind a broken link does not lead to the section on a lost majority`() {
+    var cut = ExaminedNode("a", metrics: "syncpay_peer_up{peer=\"b\"} 0\n")
+    cut.refusal = "this node knows no leader"
+    let nodes = [cut, ExaminedNode("b", metrics: "syncpay_peer_up{peer=\"a\"} 1\n")]
+    let problems = Diagnosis(nodes, voterCount: 3).findings.filter(\.isProblem)
+    #expect(problems.map(\.check) == [.members, .links])
+    #expect(Set(problems.map(\.section)) == ["Troubleshoot.md#a-broken-link"])
   }
 }

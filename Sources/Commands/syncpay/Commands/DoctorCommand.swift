@@ -13,10 +13,10 @@ struct DoctorCommand: OperatorCommand {
     discussion: Help.text(
       example: "syncpay doctor",
       """
-      Checks members, versions, disks, flush latency, the log, clocks, certificates, who may use \
-      the nodes, the age of the last backup, the rules of accounts, and the index. It needs the \
-      role operate. With --format json: one object for each finding, with check, level, node, \
-      finding and cure.
+      Checks members, the links between them, versions, disks, flushes, whether each log \
+      advances, clocks, certificates, who may use the nodes, the age of the last backup, the rules \
+      of accounts, and the index. It needs the role operate, and writes nothing. With --format \
+      json: one object for each finding, with check, level, node, finding, cure and section.
 
       Exit codes: 0 there is no problem; 1 there is one, or with --strict a warning; 2 no node \
       responds.
@@ -67,7 +67,29 @@ struct DoctorCommand: OperatorCommand {
       }
       examined.append(node)
     }
+    try await watchProgress(of: &examined, at: reports.map(\.address), client)
     return (examined, voterCount)
+  }
+
+  /// Gives the nodes that lack committed batches two seconds to apply one.
+  private func watchProgress(
+    of nodes: inout [ExaminedNode], at addresses: [NodeAddress], _ client: NodeClient
+  ) async throws {
+    let committed: Int = nodes.compactMap(\.indexes?.committed).max() ?? 0
+    var still: [Int] = nodes.indices.filter { nodes[$0].indexes?.applied ?? .max < committed }
+    let end: ContinuousClock.Instant = .now + .seconds(2)
+    while !still.isEmpty, .now < end {
+      try await Task.sleep(for: .milliseconds(200))
+      for place in still {
+        let metrics: Answer? = try? await client.send(
+          .get("/metrics"), to: addresses[place], within: .seconds(5))
+        let applied: Int? = ExaminedNode("", metrics: metrics?.text ?? "").indexes?.applied
+        if applied != nodes[place].indexes?.applied { still.removeAll { $0 == place } }
+      }
+    }
+    for place in still {
+      nodes[place].unappliedCount = nodes[place].indexes.map { committed - $0.applied }
+    }
   }
 
   private func reports(_ client: NodeClient) async throws -> ([NodeReport], voterCount: Int) {
@@ -96,7 +118,7 @@ struct DoctorCommand: OperatorCommand {
       for finding in found {
         let place = finding.node.map { ", \($0)" } ?? ""
         Terminal.line("\(finding.level)  \(check)\(place): \(finding.text)".printable)
-        Terminal.line("         \(finding.cure)")
+        Terminal.line("         \(finding.cure) See \(finding.section).")
       }
     }
   }

@@ -1,32 +1,4 @@
-package import PlainText
-
-/// A problem or a warning that the operator should act on.
-package struct Finding: Sendable {
-  /// The area that a finding belongs to.
-  package enum Check: CaseIterable, Sendable {
-    case members, versions, disks, flushes, log, clocks, certificates, access, backups, rules, index
-    case ids
-  }
-
-  /// The check that produced the finding.
-  package let check: Check
-  /// Whether payments or data are at risk now. Otherwise it is a warning.
-  package let isProblem: Bool
-  /// The affected node, or nil if the finding concerns the whole cluster.
-  package let node: String?
-  /// A description of what is wrong.
-  package let text: String
-  /// The advice for the operator.
-  package let cure: String
-
-  /// The severity, which is `problem` or `warning`.
-  package var level: String { isProblem ? "problem" : "warning" }
-
-  /// The finding as `GET /v1/findings` returns it.
-  package var json: JSONMembers {
-    ["check": "\(check)", "level": level, "node": node, "finding": text, "cure": cure]
-  }
-}
+import PlainText
 
 /// The findings about a cluster, from what its nodes say.
 package struct Diagnosis {
@@ -59,6 +31,7 @@ package struct Diagnosis {
           .members, "it " + (reason.hasPrefix(silent) ? reason : "\(silent) (\(reason))"), cure)
         continue
       }
+      examineLiveness(node, among: nodes)
       examineState(node)
       examineRestore(node)
       examineStorage(node)
@@ -74,19 +47,25 @@ package struct Diagnosis {
       nodes.filter { $0.silence == nil && $0.obstruction == nil }, voterCount: voterCount)
   }
 
-  private mutating func problem(_ check: Finding.Check, _ text: String, _ cure: String) {
-    findings.append(Finding(check: check, isProblem: true, node: name, text: text, cure: cure))
+  mutating func problem(
+    _ check: Finding.Check, _ text: String, _ cure: String, see section: String? = nil
+  ) {
+    findings.append(
+      Finding(
+        check: check, isProblem: true, node: name, text: text, cure: cure,
+        section: section ?? check.section))
   }
 
-  private mutating func warning(_ check: Finding.Check, _ text: String, _ cure: String) {
-    findings.append(Finding(check: check, isProblem: false, node: name, text: text, cure: cure))
+  mutating func warning(
+    _ check: Finding.Check, _ text: String, _ cure: String, see section: String? = nil
+  ) {
+    findings.append(
+      Finding(
+        check: check, isProblem: false, node: name, text: text, cure: cure,
+        section: section ?? check.section))
   }
 
   private mutating func examineState(_ node: ExaminedNode) {
-    if let reason = node.refusal {
-      problem(
-        .members, "it accepts no payments: \(reason)", "See Troubleshoot.md in the manual.")
-    }
     if !node.remark.isEmpty {
       problem(
         .members, node.remark,
@@ -111,7 +90,8 @@ package struct Diagnosis {
     if node["restore_mark_owed"] == 1, node.refusal == nil {
       warning(
         .log, "it was restored, and the log has no restore mark for that",
-        "Restore or remove the other members, and then run `syncpay cluster finalize`.")
+        "Restore or remove the other members, and then run `syncpay cluster finalize`.",
+        see: "Backups.md#after-a-restore")
     }
     if node["evidence_key_missing"] == 1 {
       problem(
@@ -162,13 +142,13 @@ package struct Diagnosis {
     if let count = node["scrub_damaged_segments"], count > 0 {
       problem(
         .log, "it has " + ReportText.count(Int(count), "corrupted segment"),
-        "Keep the other nodes up; replace the disk.")
+        "Keep the other nodes up; replace the disk.", see: Finding.Check.disks.section)
     }
     if let count = node["results_lost_files"], count > 0 {
       problem(
         .log,
         ReportText.count(Int(count), "file") + " in results/ cannot be read, so some reads fail",
-        "The node restores them; keep the other nodes up.")
+        "The node restores them; keep the other nodes up.", see: Finding.Check.index.section)
     }
     if let last = node["damage_last_timestamp_seconds"], last > 0, node.now - last < 7 * Self.day {
       warning(
@@ -201,17 +181,21 @@ package struct Diagnosis {
   }
 
   private mutating func examineLedgers(_ nodes: [ExaminedNode]) {
-    let cure = "Stop the clients, and see Two ledgers in Troubleshoot.md."
+    let cure = "Stop the clients, and keep every data directory."
+    let section: String = "Troubleshoot.md#two-ledgers"
     let ledgers = Dictionary(grouping: nodes) { $0.samples("ledger_info").first?.labels }.filter {
       $0.key != nil
     }
     let leaders = nodes.filter(\.isLeader).map(\.name)
     if ledgers.count > 1 {
       let groups = ledgers.values.map { $0.map(\.name).joined(separator: " and ") }.sorted()
-      problem(.log, "the nodes have different ledgers: " + groups.joined(separator: "; "), cure)
+      problem(
+        .log, "the nodes have different ledgers: " + groups.joined(separator: "; "), cure,
+        see: section)
     } else if leaders.count > 1 {
       problem(
-        .log, leaders.joined(separator: " and ") + " are each the leader of a separate ledger", cure
+        .log, leaders.joined(separator: " and ") + " are each the leader of a separate ledger",
+        cure, see: section
       )
     }
     let founders = nodes.filter { $0["may_found"] == 1 && $0["raft_applied_index"] ?? 0 > 0 }
@@ -286,6 +270,12 @@ package struct Diagnosis {
       } else if days < 30 {
         warning(.certificates, text, cure)
       }
+    }
+    for (labels, value) in node.samples("tls_files_unusable") where value == 1 {
+      problem(
+        .certificates,
+        "the certificate files with \(labels) cannot be loaded, so a restart would fail",
+        "The node's log says why. It uses the earlier files until you replace them.")
     }
     guard let open = node.exposure else {
       return warning(.access, "its settings cannot be read", "Use a key with the role operate.")

@@ -36,6 +36,8 @@ package struct ExaminedNode: Sendable {
   package var exposure: Exposure?
   /// The names of the rules whose current values let a mistake create money.
   package var lenientRules: [String] = []
+  /// How many committed batches the node lacks, if it has applied none while it was watched.
+  package var unappliedCount: Int?
   /// The samples of the node's metrics, by their names with their labels.
   var metrics: [String: Double] = [:]
 
@@ -59,6 +61,18 @@ package struct ExaminedNode: Sendable {
       return parts[0] == "syncpay_" + name
         ? (String(parts.dropFirst().first?.dropLast() ?? ""), value) : nil
     }.sorted { $0.labels < $1.labels }
+  }
+
+  func value(_ name: String, ofPeer peer: String) -> Double? {
+    samples(name).first { $0.labels == "peer=\"\(peer)\"" }?.value
+  }
+
+  /// The last batch that the node knows to be committed, and the last one that it has applied.
+  package var indexes: (committed: Int, applied: Int)? {
+    guard let committed = self["raft_commit_index"], let applied = self["raft_applied_index"] else {
+      return nil
+    }
+    return (Int(committed), Int(applied))
   }
 
   /// Whether one of the node's time servers runs on its own host.
