@@ -276,6 +276,19 @@ import Testing
   }
 
   @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
+  func `failover waits for the successor of a leader whose disk hangs`() async throws {
+    let scratch = try ScratchDirectory()
+    defer { scratch.remove() }
+    let library = scratch.path + "/slow_flush.so"
+    let source = repository + "/tools/checks/slow_flush.c"
+    let build = try await ChildProcess.run("clang", ["-shared", "-fPIC", "-o", library, source])
+    try #require(build.exitCode == 0)
+    let section = try await toy("failover --hang-disk", [library])
+    #expect(section.failures.isEmpty)
+    #expect(try await printed(section).settings["cause"] as? String == "hung disk")
+  }
+
+  @Test(.enabled(if: daemon != nil, "syncpayd is not beside the tests; build it with swift build"))
   func `restart starts a node with a long history and loses no payment`() async throws {
     var settings = RestartSettings.toy
     settings.nodes.daemon = Self.daemon
@@ -378,7 +391,7 @@ import Testing
     ["http", "--connections", "1,x"], ["http", "--connections", "0"],
     ["http", "--node", "ftp://x"],
     ["http", "--accounts", "1"], ["http", "--target", "some"], ["http", "--read", "some"],
-    ["failover", "--nodes", "2"],
+    ["failover", "--nodes", "2"], ["failover", "--pause", "--hang-disk", "slow_flush.so"],
     ["restart", "--events", "0"], ["failover", "--kills", "0"], ["redundancy", "--runs", "0"],
     ["restart", "--nodes", "10"], ["replay", "--batch", "8193"],
     ["merge", "--events", "0"], ["nonsense"],

@@ -9,13 +9,13 @@ class SlowDisks:
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
-        self._library = directory / "slow_flush.so"
+        self.library = directory / "slow_flush.so"
         source = Path(__file__).with_suffix(".c")
-        subprocess.run(["clang", "-shared", "-fPIC", "-o", self._library, source], check=True)
+        subprocess.run(["clang", "-shared", "-fPIC", "-o", self.library, source], check=True)
 
     def variables(self, node: int) -> dict[str, str]:
         """The environment that puts a node on its disk."""
-        return {"LD_PRELOAD": str(self._library), "SLOW_FLUSH": f"{self._directory}/flush{node}"}
+        return {"LD_PRELOAD": str(self.library), "SLOW_FLUSH": f"{self._directory}/flush{node}"}
 
     def delay(self, node: int, seconds: float) -> None:
         """Makes each flush of a node last so long, also those that have begun."""

@@ -3,6 +3,10 @@
 import json
 import signal
 import statistics
+import tempfile
+from pathlib import Path
+
+from checks.slow_flush import SlowDisks
 
 from .lab import ROOT, Lab, Row
 from .page import BY_BATCH_SIZE, Table, figure
@@ -28,11 +32,20 @@ def cells(rows: list[Row]) -> list[str]:
 
 
 def killed(lab: Lab) -> list[Row]:
-    return lose_leaders(lab, 30)
+    return lose_leaders(lab, 60)
 
 
 def silent(lab: Lab) -> list[Row]:
     return lose_leaders(lab, 15, "--pause")
+
+
+def hung(lab: Lab) -> list[Row]:
+    def measure() -> list[Row]:
+        with tempfile.TemporaryDirectory() as directory:
+            library = SlowDisks(Path(directory)).library
+            return lab.bench("failover", "--kills", lab.size(15, 1), "--hang-disk", library)
+
+    return lab.once("failover with a hung disk", measure)
 
 
 def on_etcd(lab: Lab, cause: str) -> list[float]:
@@ -49,6 +62,7 @@ def failover(lab: Lab) -> list[Table]:
         "killed": killed(lab),
         "killed, 200 clients": lose_leaders(lab, 30, "--clients", 200),
         "silent": silent(lab),
+        "hung disk": hung(lab),
     }
     beats = {"50": causes["silent"]}
     for name, kills in (("fast-failover", 15), ("wan", 5)):

@@ -19,6 +19,8 @@ package struct LoopbackCluster: Sendable {
   package let daemon: String
   /// Further arguments of the nodes.
   package var flags: [String] = []
+  /// The whole environment of a node, by its name. Other nodes get that of this process.
+  package var environments: [String: [String: String]] = [:]
   /// Whether this command alone starts the nodes. They then stay in its session, where the kernel
   /// schedules them like its own threads, and no search of all processes delays a start.
   package var isOwned = false
@@ -113,7 +115,8 @@ package struct LoopbackCluster: Sendable {
     }
     try saveBuiltInFiles()
     let pid = try ChildProcess.launch(
-      daemon, arguments(file), log: logPath(file), isDetached: !isOwned)
+      daemon, arguments(file), log: logPath(file), environment: environments[file.name],
+      isDetached: !isOwned)
     do { try Files.write("\(pid)\n", to: pidPath(file)) } catch {
       Glibc.kill(pid, SIGKILL)
       throw error

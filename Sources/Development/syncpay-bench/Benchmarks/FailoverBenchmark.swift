@@ -15,6 +15,8 @@ enum FailoverCause: String, CaseIterable, Sendable {
   case paused
   /// SIGTERM: it hands over first.
   case stopped
+  /// Its flushes do not end, while it still sends heartbeats.
+  case hungDisk = "hung disk"
 }
 
 /// Measures the time from the loss of the leader to the next acknowledged payment.
@@ -23,6 +25,9 @@ struct FailoverBenchmark: Sendable {
   private static let pauseMilliseconds = 5
   /// Range of the random wait before each kill. It varies the position between two heartbeats.
   private static let restMilliseconds = 200...400
+  /// How long a disk hangs. It exceeds the time for which a client waits for one node, so that no
+  /// client is helped by the disk's return.
+  private static let hangTime: Duration = .seconds(7)
 
   private let settings: FailoverCommand
   private let workload: Workload
@@ -86,16 +91,24 @@ struct FailoverBenchmark: Sendable {
       case .killed: await nodes.kill(leader)
       case .paused: nodes.send(SIGSTOP, to: leader)
       case .stopped: nodes.send(SIGTERM, to: leader)
+      case .hungDisk:
+        try nodes.setDisk(of: leader, isHung: true)
+        // The followers still commit the first batches without the leader's disk.
+        try await nodes.waitForSuccessor(of: leader, on: group)
       }
       let next = try await firstPayment(nodes, without: leader, on: group)
-      if settings.cause == .stopped {
-        try await nodes.end(leader)
-      } else {
-        await nodes.kill(leader)
+      switch settings.cause {
+      case .stopped: try await nodes.end(leader)
+      case .killed, .paused: await nodes.kill(leader)
+      case .hungDisk: try await Task.sleep(until: killed + Self.hangTime)
       }
       let missed = try await payMissed(at: nodes.addresses[leader == 0 ? 1 : 0], on: group)
       let started = ContinuousClock.now
-      try await nodes.start(leader)
+      if settings.cause == .hungDisk {
+        try nodes.setDisk(of: leader, isHung: false)
+      } else {
+        try await nodes.start(leader)
+      }
       try await nodes.waitUntilCaughtUp(leader, on: group)
       times.append(
         FailoverTimes(

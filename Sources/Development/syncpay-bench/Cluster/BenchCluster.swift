@@ -33,6 +33,8 @@ struct BenchCluster: Sendable {
     var checksKeys = false
     /// Settings as `key=value`. They take precedence over all others.
     var overrides: [String] = []
+    /// The library built from `tools/checks/slow_flush.c`, with which a node's disk can hang.
+    var slowFlushLibrary: String?
     /// Called before the nodes start, with their data directories, which do not exist yet.
     var prepare: @Sendable (_ directories: [String]) throws -> Void = { _ in }
     /// Time for the nodes to become ready.
@@ -86,6 +88,16 @@ struct BenchCluster: Sendable {
       throw CommandFailure(
         .refused, "\(cluster.daemon) is not there; build it, or name another with --daemon.")
     }
+    if let library = plan.slowFlushLibrary.map(Files.absolute) {
+      guard Files.mayExist(library) else {
+        throw CommandFailure(.refused, "\(library) is not there.")
+      }
+      for file in cluster.files {
+        cluster.environments[file.name] = ProcessInfo.processInfo.environment.merging([
+          "LD_PRELOAD": library, "SLOW_FLUSH": flushDelayPath(file),
+        ]) { $1 }
+      }
+    }
     if plan.hasTLS { try BenchTLS.makeFiles(in: root, cluster: clusterName, count: plan.count) }
     try plan.prepare(cluster.files.map(\.dataDirectory))
     return cluster
@@ -123,6 +135,13 @@ struct BenchCluster: Sendable {
       try? FileManager.default.removeItem(atPath: files[position].dataDirectory + "/" + folder)
     }
   }
+
+  /// Makes all flushes of a node hang, or lets them end. Precondition: the plan has the library.
+  func setDisk(of position: Int, isHung: Bool) throws {
+    try Files.write(isHung ? "3600000" : "0", to: Self.flushDelayPath(files[position]))
+  }
+
+  private static func flushDelayPath(_ file: NodeFile) -> String { file.dataDirectory + ".flush" }
 
   /// Sends a signal to a node, and does not wait.
   func send(_ signal: Int32, to position: Int) { cluster.send(signal, to: files[position]) }
@@ -209,6 +228,18 @@ struct BenchCluster: Sendable {
       try await waitUntilReady(on: group)
     }
     throw CommandFailure(.refused, "The cluster keeps losing its leader.")
+  }
+
+  /// Waits until another node than the one at `position` leads.
+  func waitForSuccessor(of position: Int, on group: any EventLoopGroup) async throws {
+    let others: [NodeAddress] = addresses.indices.filter { $0 != position }.map { addresses[$0] }
+    let deadline: ContinuousClock.Instant = .now + .seconds(30)
+    while try await !NodeState.ask(others, on: group).contains(where: \.isLeader) {
+      guard ContinuousClock.now < deadline else {
+        throw CommandFailure(.refused, "Node \(position + 1) has no successor after 30 s.")
+      }
+      try await Task.sleep(for: .milliseconds(5))
+    }
   }
 
   /// Waits until a restarted node has applied everything that the other nodes have applied by now.

@@ -39,6 +39,13 @@ struct FailoverCommand: BenchCommand {
   @Flag(help: "Stop the leader with SIGTERM instead: it hands over first.")
   var stop = false
 
+  @Option(
+    help: ArgumentHelp(
+      "Make the leader's disk hang for 7 s instead, and measure until a successor has taken a "
+        + "payment. The nodes load this library, which is built from tools/checks/slow_flush.c.",
+      valueName: "library"))
+  var hangDisk: String?
+
   @Option(help: "Payments that are made in batches before the lost node starts again.")
   var missed = 0
 
@@ -56,9 +63,13 @@ struct FailoverCommand: BenchCommand {
 
   @OptionGroup var node: NodeOptions
 
-  var cause: FailoverCause { pause ? .paused : stop ? .stopped : .killed }
+  var cause: FailoverCause {
+    hangDisk != nil ? .hungDisk : pause ? .paused : stop ? .stopped : .killed
+  }
   var nodes: BenchCluster.Plan {
-    .init(count: nodeCount, daemon: node.daemon, configs: configs, overrides: node.overrides)
+    .init(
+      count: nodeCount, daemon: node.daemon, configs: configs, overrides: node.overrides,
+      slowFlushLibrary: hangDisk)
   }
 
   func validate() throws {
@@ -68,7 +79,9 @@ struct FailoverCommand: BenchCommand {
       throw ValidationError(
         "A number is out of range. A cluster needs three nodes to survive the loss of one.")
     }
-    guard !pause || !stop else { throw ValidationError("--pause and --stop cannot be combined.") }
+    guard [pause, stop, hangDisk != nil].count(where: { $0 }) <= 1 else {
+      throw ValidationError("--pause, --stop and --hang-disk cannot be combined.")
+    }
   }
 
   mutating func shrink() {
