@@ -130,8 +130,7 @@ extension Replica {
     _ role: RaftRole, leader: NodeID?, reading: ClockReading,
     into effects: inout [ReplicaEffect]
   ) {
-    // Read requests to the previous leader will not be answered any more.
-    reads.giveUp(askedUpTo: tick)
+    reads.askAgain()
     leaderlessSince = leader == nil ? (leaderlessSince ?? tick) : nil
     if role == .leader {
       // An entry of the new term commits all entries before it (Raft §5.4.2, §8). If that is the

@@ -89,6 +89,14 @@ struct LinearizableReads {
     asked.removeAll { $0.tick <= tick }
   }
 
+  /// Puts all reads into the next request, also those that are confirmed. A confirmation says
+  /// nothing about the log of another leader, which after a restore may be of another history.
+  mutating func askAgain() {
+    giveUp(askedUpTo: .max)
+    unasked.append(contentsOf: confirmed.flatMap(\.reads))
+    confirmed.removeAll()
+  }
+
   /// Removes and returns the reads that can be answered with the log applied up to `applied`.
   mutating func takeReady(applied: LogIndex) -> [Waiting] {
     guard confirmed.contains(where: { $0.index <= applied }) else { return [] }
