@@ -15,6 +15,9 @@ extension World {
   func endure(_ breakage: Breakage) {
     let membership: Membership = membershipHistory.current
     let voters: [SimulatedHost] = membership.voters.compactMap(host(of:))
+    // A connection that the earlier faults have broken would be a second breakage.
+    let end: Int64 = now + 2 * Self.silenceNanosecondsMax
+    run { areConnected(voters) || now > end }
     let states: [RuntimeStatus] = voters.compactMap { $0.process?.node.snapshot() }
     guard !membership.isJoint, voters.count >= 3, states.count == membership.voters.count,
       !voters.contains(where: \.isGhost),
@@ -37,6 +40,17 @@ extension World {
     case .slowReturn: bringBack(follower, to: leader, among: voters)
     }
     mendAndSettle()
+  }
+
+  private func areConnected(_ voters: [SimulatedHost]) -> Bool {
+    voters.allSatisfy { one in
+      voters.allSatisfy { other in
+        one === other
+          || network[side: one.position, other.position].connection != nil
+            && network[side: one.position, other.position].connection
+              == network[side: other.position, one.position].connection
+      }
+    }
   }
 
   private func stall(_ victim: SimulatedHost, by breakage: Breakage, among voters: [SimulatedHost])
