@@ -35,5 +35,5 @@ fi
 
 ulimit -n "$(ulimit -Hn)" # For 5,000 clients.
 cd "$caller"
-SYNCPAY_BIN=${BIN:-} PYTHONPATH=$root/tools:$root/tools/python PYTHONDONTWRITEBYTECODE=1 \
-  exec "$environment/bin/python" -m evaluation "$@"
+SYNCPAY_BIN=${BIN:-} PYTHONPATH=$root/tools:$root/tools/checks:$root/tools/python \
+  PYTHONDONTWRITEBYTECODE=1 exec "$environment/bin/python" -m evaluation "$@"

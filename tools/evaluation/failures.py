@@ -6,7 +6,7 @@ import statistics
 import tempfile
 from pathlib import Path
 
-from checks.slow_flush import SlowDisks
+from slow_flush import SlowDisks
 
 from .lab import ROOT, Lab, Row
 from .page import BY_BATCH_SIZE, Table, figure

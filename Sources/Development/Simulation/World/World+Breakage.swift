@@ -17,6 +17,7 @@ extension World {
     let voters: [SimulatedHost] = membership.voters.compactMap(host(of:))
     // A connection that the earlier faults have broken would be a second breakage.
     let end: Int64 = now + 2 * Self.silenceNanosecondsMax
+    defer { mendAndSettle() }
     run { areConnected(voters) || now > end }
     let states: [RuntimeStatus] = voters.compactMap { $0.process?.node.snapshot() }
     guard !membership.isJoint, voters.count >= 3, states.count == membership.voters.count,
@@ -39,7 +40,6 @@ extension World {
     case .crossingVotes: crossVotes(of: followers, after: leader)
     case .slowReturn: bringBack(follower, to: leader, among: voters)
     }
-    mendAndSettle()
   }
 
   private func areConnected(_ voters: [SimulatedHost]) -> Bool {
