@@ -13,6 +13,7 @@ final class ShutdownWatch: Sendable {
   private static let patience: Duration = .seconds(80)
 
   private let isOver = Atomic(false)
+  private let hasLogged = Atomic(false)
   private let isStalled: @Sendable () -> Bool
   private let logger: Logger
 
@@ -35,27 +36,32 @@ final class ShutdownWatch: Sendable {
   /// Notes that the shutdown has ended by itself.
   func end() { isOver.store(true, ordering: .relaxed) }
 
-  /// The kernel keeps a process, with its sockets, until its flush returns. So this closes them
-  /// first: otherwise clients would wait for a node that is gone.
   private func abort() -> Never {
-    if let directory = opendir("/proc/self/fd") {
-      while let entry = readdir(directory) {
-        let name: String = withUnsafeBytes(of: entry.pointee.d_name) {
-          String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
-        }
-        // Standard error may be a socket too.
-        if let descriptor = Int32(name), descriptor > STDERR_FILENO {
-          shutdown(descriptor, Int32(SHUT_RDWR))
-        }
-      }
-    }
-    // The log may be a file on the same disk.
-    HostThread.detached { [logger] in
+    // The log may be a file on the same disk, so the last message is not awaited for long.
+    HostThread.detached { [self] in
       logger.critical("stopping at once, because the node's disk or ledger does not respond")
       LogQueue.standardError.flush()
-      _exit(HostOutput.failureStatus)
+      hasLogged.store(true, ordering: .relaxed)
     }
-    sleep(2)
+    for _ in 0..<200 where !hasLogged.load(ordering: .relaxed) { usleep(10_000) }
+    endSockets()
     _exit(HostOutput.failureStatus)
+  }
+
+  /// The kernel keeps a process, with its sockets, until its flush returns. Clients would then wait
+  /// for a node that is gone.
+  private func endSockets() {
+    // An event loop may trap when a socket ends beneath it. Its thread then waits for the exit.
+    for number in [SIGILL, SIGTRAP, SIGABRT] { signal(number) { _ in while true { pause() } } }
+    guard let directory = opendir("/proc/self/fd") else { return }
+    let nameOffset: Int = MemoryLayout<dirent>.offset(of: \.d_name) ?? 0
+    while let entry = readdir(directory) {
+      let name = String(
+        cString: (UnsafeRawPointer(entry) + nameOffset).assumingMemoryBound(to: CChar.self))
+      // Standard error may be a socket too.
+      if let descriptor = Int32(name), descriptor > STDERR_FILENO {
+        shutdown(descriptor, Int32(SHUT_RDWR))
+      }
+    }
   }
 }
