@@ -110,7 +110,8 @@ struct ElectionTimer: Sendable {
 
   /// Restarts the timer with the given limit.
   mutating func restart(limit: Int) {
-    (ticks, isLimitTemporary) = (0, false)
+    ticks = 0
+    isLimitTemporary = false
     self.limit = limit
   }
 

@@ -142,7 +142,8 @@ extension World {
       return checkPaymentsResume(at: followers)
     }
     let term: Term = leader.term ?? .zero
-    let (one, other) = (followers[0].position, followers[1].position)
+    let one: Int = followers[0].position
+    let other: Int = followers[1].position
     network.cut(one, other)
     network.cut(other, one)
     stop(leader)
@@ -174,7 +175,8 @@ extension World {
     follower.sentBatchCount = 0
     follower.lostReason = nil
     start(follower)
-    let (elections, due) = (statistics.electionCount, leader.log.count)
+    let elections: Int = statistics.electionCount
+    let due: Int = leader.log.count
     let end: Int64 = now + Self.settlingNanosecondsMax
     run { follower.log.count >= due || now > end }
     run(for: Span.second)
