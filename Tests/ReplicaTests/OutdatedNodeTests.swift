@@ -7,6 +7,27 @@ import Testing
 
 /// A node that was left out of a restore.
 @Suite struct OutdatedNodeTests {
+  @Test func `a leader of another history commits no mark by its index and term alone`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 5)
+    cluster.heal()
+    let id = try #require(cluster.runUntilLed())
+    cluster.run(ticks: 300)
+    cluster.isolate(id)
+    let node = try #require(cluster.boxes[id])
+    let other = try #require(cluster.ids.first { $0 != id })
+    var owing = node.replica.history
+    owing.owedMarkCount = 1
+    cluster.feed(.receive(.history(owing), from: other), to: id)
+    cluster.run(ticks: 2)
+    let mark = try #require(node.replica.histories.logged.last?.index)
+    let request = AppendRequest(
+      term: node.replica.raft.term.next, previous: node.replica.raft.last,
+      commit: node.replica.raft.last.index, entryTerms: [])
+    cluster.feed(.receive(.append(request, batches: []), from: other), to: id)
+    #expect(node.replica.raft.leader == other)
+    #expect(node.replica.raft.commit < mark)
+  }
+
   @Test func `a node stays outdated after a second restore, which had no keys`() throws {
     let cluster = SimulatedReplicas(count: 3, seed: 5) { $0.owedMarkCount = 1 }
     cluster.heal()

@@ -118,6 +118,8 @@ extension Replica {
         return false
       }
       request.differsFrom = index
+    } else if batches.isEmpty {
+      request.differsFrom = unprovenMark(before: request, of: peer)
     }
     var previous: Digest256?
     for batch in batches {

@@ -34,6 +34,14 @@ extension Replica {
     match.committed = max(match.committed, min(raft.commit, matchedIndex))
   }
 
+  /// The index of an uncommitted restore mark that an append without batches would confirm by index
+  /// and term alone; nil if there is none. A leader of the abandoned history may have another entry
+  /// with both, so it must send its own.
+  func unprovenMark(before request: AppendRequest, of peer: NodeID) -> LogIndex? {
+    let proven: LogIndex = max(raft.commit, match.index(of: peer, in: request.term))
+    return histories.logged.first { $0.index > proven && $0.index <= request.previous.index }?.index
+  }
+
   /// Returns whether consensus may see an append request whose batches chain to this log. It must
   /// not acknowledge an uncommitted entry of the leader's term that only has the same index and
   /// term here, because the leader would count a copy that does not exist. A leader of the same
