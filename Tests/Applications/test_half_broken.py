@@ -85,6 +85,17 @@ def test_sigterm_ends_a_node_whose_disk_hangs(cluster):
     assert process.wait(60) == 74
 
 
+def test_a_leader_resigns_although_its_log_file_is_on_the_hung_disk(cluster):
+    for n in range(3):
+        cluster.kill(n)
+        cluster.variables[n] |= {"SLOW_LOG": "1"}
+        cluster.start(n)
+    eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
+    hung = hang_leader(cluster)
+    cluster.disks.delay(hung, 0)
+    eventually(lambda: "the disk of this node has stalled" in cluster.said(hung))
+
+
 def test_a_log_that_nobody_reads_stops_no_payment_and_keeps_its_last_lines(tmp_path):
     port, (reader, writer) = reserve_port(), os.pipe()
     fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)

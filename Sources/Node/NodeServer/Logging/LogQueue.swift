@@ -1,3 +1,4 @@
+import Bytes
 import Glibc
 import HostFiles
 import Synchronization
@@ -12,18 +13,23 @@ package final class LogQueue: Sendable {
   private struct State {
     var lines: ArraySlice<[UInt8]> = []
     var byteCount: Int = 0
-    /// Whether a thread is writing the lines. Invariant: true while there are any.
-    var isWriting: Bool = false
+    /// Since when the writer has had work without a break. Invariant: set while there are lines.
+    var busySince: ContinuousClock.Instant?
+    var hasWriter: Bool = false
     var droppedCount: Int = 0
     var reportedCount: Int = 0
     var report: (@Sendable (_ droppedCount: Int) -> Void)?
   }
 
+  /// How long callers wait for a file, whose disk may hang.
+  private static let filePatience: Duration = .milliseconds(20)
+
   private let descriptor: Int32
   private let byteCountMax: Int
-  /// A file has no reader to wait for. It gets each line at once, so that a crash loses none.
+  /// A file has no reader to wait for. Callers wait briefly for it, so that a crash loses no line.
   private let isFile: Bool
   private let state = Mutex(State())
+  private let work = ThreadSemaphore()
 
   package init(_ descriptor: Int32, byteCountMax: Int = 1 << 20) {
     self.descriptor = descriptor
@@ -41,30 +47,35 @@ package final class LogQueue: Sendable {
   }
 
   package func write(_ line: [UInt8]) {
-    guard !isFile else {
-      _ = HostOutput.write(line, to: descriptor)
-      return
-    }
-    let needsWriter: Bool = state.withLock { state in
+    let busySince: ContinuousClock.Instant = state.withLock { state in
       while state.byteCount + line.count > byteCountMax, let oldest = state.lines.popFirst() {
         state.byteCount -= oldest.count
         state.droppedCount += 1
       }
       state.lines.append(line)
       state.byteCount += line.count
-      return !exchange(&state.isWriting, with: true)
+      if let since = state.busySince { return since }
+      let now: ContinuousClock.Instant = .now
+      state.busySince = now
+      if !exchange(&state.hasWriter, with: true) { HostThread.detached { self.writeForever() } }
+      work.signal()
+      return now
     }
-    if needsWriter { HostThread.detached { self.writeAll() } }
+    if isFile { waitForWriter(until: busySince + Self.filePatience) }
   }
 
   /// Waits until all lines are written, but only for a second. Call it before the process ends.
-  package func flush() {
-    let end: ContinuousClock.Instant = .now + .seconds(1)
-    while state.withLock({ $0.isWriting }), .now < end { usleep(1000) }
+  package func flush() { waitForWriter(until: .now + .seconds(1)) }
+
+  private func waitForWriter(until end: ContinuousClock.Instant) {
+    while .now < end, state.withLock({ $0.busySince != nil }) { usleep(20) }
   }
 
-  private func writeAll() {
-    while let step = state.withLock({ nextStep(&$0) }) { step() }
+  private func writeForever() {
+    while true {
+      work.wait()
+      while let step = state.withLock({ nextStep(&$0) }) { step() }
+    }
   }
 
   private func nextStep(_ state: inout State) -> (@Sendable () -> Void)? {
@@ -75,7 +86,7 @@ package final class LogQueue: Sendable {
     state.lines = []
     let count: Int = state.droppedCount - exchange(&state.reportedCount, with: state.droppedCount)
     if count > 0, let report = state.report { return { report(count) } }
-    state.isWriting = false
+    state.busySince = nil
     return nil
   }
 }

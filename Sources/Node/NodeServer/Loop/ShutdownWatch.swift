@@ -9,7 +9,8 @@ import Synchronization
 final class ShutdownWatch: Sendable {
   /// The time in which a stalled node hands its role over and responds to its clients.
   private static let stalledPatience: Duration = .seconds(5)
-  /// The time for any shutdown, with its snapshot. The packages allow 90 s before they kill.
+  /// The time for any other shutdown. Its steps take seconds unless a disk hangs unnoticed, because
+  /// even the last snapshot has a time limit. The packages allow 90 s before they kill.
   private static let patience: Duration = .seconds(80)
 
   private let isOver = Atomic(false)
@@ -39,7 +40,10 @@ final class ShutdownWatch: Sendable {
   private func abort() -> Never {
     // The log may be a file on the same disk, so the last message is not awaited for long.
     HostThread.detached { [self] in
-      logger.critical("stopping at once, because the node's disk or ledger does not respond")
+      logger.critical(
+        isStalled()
+          ? "stopping at once, because the node's disk or ledger does not respond"
+          : "stopping at once, because the shutdown takes too long; check the node's disk")
       LogQueue.standardError.flush()
       hasLogged.store(true, ordering: .relaxed)
     }
