@@ -98,9 +98,10 @@ function disk(metrics) {
 
 /** @param {import("./types.js").Finding[]} findings */
 const advice = (findings) => findings.length === 0 ? note("This node has found no problems.")
-  : h("ul", { class: "findings" }, ...findings.map(({ level, node, finding, cure }) => h("li", {},
+  : h("ul", { class: "findings" }, ...findings.map(({ level, node, finding, cure, section }) => h("li", {},
     badge(level === "problem" ? "bad" : "warning", level), ` ${node ? `${node}: ${finding}` : capital(finding)}.`,
-    h("p", { class: "note" }, ...cure.split("`").map((part, place) => place % 2 ? h("code", {}, part) : part)))));
+    h("p", { class: "note" }, ...cure.split("`").map((part, place) => place % 2 ? h("code", {}, part) : part),
+      ` See ${section} in the manual.`))));
 
 /**
  * What has moved today, and what is held. The node reads all accounts for it.

@@ -27,7 +27,7 @@
  *   clock: {status: string, reference: string, correction: number, bound: number},
  *   peer_health: Record<string, {healthy: boolean, clock_offset: ?number, clock_offset_bound: ?number}>
  * }} Status
- * @typedef {{level: string, node: ?string, finding: string, cure: string}} Finding
+ * @typedef {{level: string, node: ?string, finding: string, cure: string, section: string}} Finding
  * @typedef {(query: URLSearchParams, signal: AbortSignal) => Promise<import("./dom.js").Child[]>} View
  *   Makes the contents of the page. What it updates later stops at the signal.
  */
