@@ -21,12 +21,11 @@ import Testing
     let reader = LogReader(
       PosixFileSystem(), directory: node.directory.path + "/log", positions: positions)
     let term = node.batches[0].header.term
-    var pieces = CatchUpBatches(
-      AppendRequest(
-        term: term, previous: EntryID(index: LogIndex(2), term: term), commit: LogIndex(2),
-        entryTerms: [Term](repeating: term, count: 10)),
-      reader: reader)
-    #expect(try pieces.next()?.batches.map(\.header) == node.batches[2..<12].map(\.header))
-    #expect(try pieces.next() == nil)
+    let request = AppendRequest(
+      term: term, previous: EntryID(index: LogIndex(2), term: term), commit: LogIndex(2),
+      entryTerms: [Term](repeating: term, count: 10))
+    let batches = try reader.batches(of: request, byteLimit: 1 << 20)
+    #expect(batches.map(\.header) == node.batches[2..<12].map(\.header))
+    #expect(try reader.batches(of: request, byteLimit: 1).count == 1)
   }
 }

@@ -7,9 +7,13 @@ import Testing
   @Test func `a leader that receives answers from a majority stays leader`() {
     var node = RaftNode.test(of: 5)
     node.winAndSettle()
-    for _ in 0..<20 {
+    for turn in 0..<20 {
       node.takeTicks(9)
-      for peer in [nodeB, nodeC] { node.takeAck(2, from: peer) }
+      let heartbeat = RaftMessage.heartbeatResponse(
+        term: Term(2), round: UInt64(1 + 9 * (turn + 1) / 2))
+      for peer in [nodeB, nodeC] {
+        node.take(turn.isMultiple(of: 2) ? .accepted(Term(2), 2) : heartbeat, from: peer)
+      }
     }
     #expect(node.role == .leader)
   }

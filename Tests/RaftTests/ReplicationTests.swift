@@ -243,8 +243,6 @@ import Testing
     #expect(node.progress[1].inFlightMessages == 1)
   }
 
-  /// Entries for a member that is far behind are read from disk. More appends would only queue
-  /// there, and later ones would arrive too early.
   @Test func `a member that is far behind gets only a few long appends at once`() {
     var node = RaftNode(
       configuration: RaftConfiguration(
@@ -258,28 +256,20 @@ import Testing
       node.take(.propose(count: 99)).appends(to: nodeB) == [[2, 4], [6, 4], [10, 4], [14, 4]])
     #expect(node.take(.propose(count: 1)).appends(to: nodeB) == [])
     #expect(node.takeAck(6, from: nodeB).appends(to: nodeB) == [[18, 4]])
-    // For a long time nothing is sent again, because the disk may be busy. Then an empty append
-    // asks the member what it holds.
-    var sent = node.take(.tick).appends(to: nodeB)
-    for round in 1...200 {
-      #expect(sent.isEmpty, "round \(round)")
-      sent = node.take(
-        .heartbeatResponse(term: Term(2), round: UInt64(round)), from: nodeB
-      ).appends(to: nodeB)
-      node.take(.tick)
-      node.take(.tick)
-    }
+    node.takeTicks(2)
+    let sent = node.take(.heartbeatResponse(term: Term(2), round: 2), from: nodeB).appends(
+      to: nodeB)
     #expect(sent == [[22, 0]])
     let refusal = RaftMessage.rejected(Term(2), previous: 21, .logEnd(last: EntryID(6, 2)))
     #expect(node.take(refusal, from: nodeB).appends(to: nodeB) == [[6, 4]])
   }
 
-  @Test func `an answered heartbeat frees a full window and detects a lost append`() {
+  @Test func `an answered heartbeat detects a lost append although the window is full`() {
     var node = RaftNode.test()
     node.winAndSettle()
     node.take(.propose(count: 20))  // all three appends are lost
     let answer = RaftMessage.heartbeatResponse(term: Term(2), round: 1)
-    #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[14, 4]])
+    #expect(node.take(answer, from: nodeB).appends(to: nodeB) == [[14, 0]])
     #expect(node.take(answer, from: nodeB).isEmpty)  // a repeat
     let refusal = RaftMessage.rejected(
       Term(2), previous: 14, .logEnd(last: EntryID(2, 2)))
@@ -395,8 +385,7 @@ import Testing
       effects += node.take(.heartbeatResponse(term: node.term, round: UInt64(round)), from: nodeB)
       effects += node.takeTicks(2)
     }
-    // The probe arrives in two parts.
-    effects += node.takeAck(2, from: nodeB)
+    effects += node.takeAck(4, from: nodeB)
     #expect(effects.appends(to: nodeB).filter { $0[1] > 0 } == [[1, 3]])
   }
 }

@@ -134,14 +134,12 @@ import Testing
     #expect(throws: PeerFrameError.entryCountInvalid(40)) {
       try PeerFrame.decode(Array(whole.bytes.dropFirst(4)).span.bytes, opener: &opener)
     }
-    var counts: [Int] = []
-    for part in AppendParts(request: request, batches: batches) {
-      var writer = ByteWriter()
-      PeerFrame.encode(.append(part.request, batches: part.batches), into: &writer)
-      _ = try PeerFrame.decode(Array(writer.bytes.dropFirst(4)).span.bytes, opener: &opener)
-      counts.append(part.batches.count)
-    }
-    #expect(counts == [30, 10])
+    #expect(AppendParts.countInOneFrame(batches[...]) == 30)
+    var part = request
+    part.entryTerms.removeLast(10)
+    var writer = ByteWriter()
+    PeerFrame.encode(.append(part, batches: Array(batches.prefix(30))), into: &writer)
+    _ = try PeerFrame.decode(Array(writer.bytes.dropFirst(4)).span.bytes, opener: &opener)
   }
 
   @Test func `a greeting cannot use up the start numbers`() throws {

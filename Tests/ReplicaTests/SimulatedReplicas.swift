@@ -211,10 +211,8 @@ final class SimulatedReplicas {
       let first = Int(request.previous.index.rawValue)
       let batches = Array(
         disks[id]!.written.dropFirst(first).prefix(request.entryTerms.count))
-      guard zip(batches, request.entryTerms).allSatisfy({ $0.term == $1 }) else { return }
-      for part in AppendParts(request: request, batches: batches) {
-        send(.append(part.request, batches: part.batches), from: id, to: to)
-      }
+      let isCurrent = zip(batches, request.entryTerms).allSatisfy { $0.term == $1 }
+      feed(.loaded(request, isCurrent ? batches : [], for: to), to: id)
     case .settle(let settlement):
       settled[settlement.token] = settlement.results.first
       results[settlement.token] = settlement.results

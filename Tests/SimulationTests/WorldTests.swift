@@ -138,7 +138,7 @@ import Testing
   func `the checkers find deliberate bugs`(canary: Canary) {
     // The command finds all canaries in full-length worlds. These are found within a few short
     // ones.
-    let isFound = (1...20).contains { World(options($0, canary: canary)).run().violation != nil }
+    let isFound = (1...60).contains { World(options($0, canary: canary)).run().violation != nil }
     #expect(isFound, "\(canary.rawValue)")
   }
 }

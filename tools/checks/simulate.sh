@@ -32,7 +32,8 @@ for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplicat
   damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
   down-member-counted level-not-awaited second-ledger \
   equal-index-trusted retry-confirmed-alone restore-mark-ignored outdated-node-votes \
-  stalled-leader-stays slow-leader-resigns votes-split backlog-repeated; do
+  stalled-leader-stays slow-leader-resigns votes-split backlog-repeated bytes-unlimited \
+  late-leader-stays; do
   say "Checking that the deliberate bug '$canary' is found."
   status=0
   log=$(simulate --seeds 1..200 --failures 1 --canary "$canary" 2>&1) || status=$?

@@ -21,6 +21,8 @@ package struct PeerProgress: Hashable, Sendable {
   package let flow: ProgressFlow
   /// Number of unanswered appends with entries.
   package let inFlightMessages: Int
+  /// The sum of their sizes, as the caller has reported them.
+  package let inFlightByteCount: Int
   /// Ticks since the last message from the member.
   package let ticksSilent: Int
 }
@@ -33,14 +35,14 @@ struct Progress: Hashable, Sendable {
   var next: LogIndex
   /// How entries are sent to it. Starts with a probe.
   var flow = ProgressFlow.probe(isPaused: false)
-  /// The last index of each unanswered append. Invariant: empty while probing.
+  /// The unanswered appends. Invariant: empty while probing.
   var window: InFlightWindow
-  /// The last entry that the current probe has carried; nil if it has carried none. Those entries
-  /// may still be on their way, so the probe is repeated without them. Invariant: nil while
-  /// replicating.
-  var probedThrough: LogIndex?
-  /// Heartbeats that the member answered since it last acknowledged entries.
-  private(set) var quietRounds = 0
+  /// Whether the current probe has carried entries. They may still be on their way, so the probe is
+  /// repeated without them. Invariant: false while replicating.
+  var hasProbedWithEntries: Bool = false
+  /// Whether the caller has yet to report how much it has sent of the entries from `next` on.
+  /// Invariant: false while probing.
+  var isLoading: Bool = false
   /// Ticks since the last message from the member.
   var ticksSilent = 0
   /// Highest commit index that was sent to the member.
@@ -52,6 +54,9 @@ struct Progress: Hashable, Sendable {
   /// 1 + the leader's tick at which that round was sent; 0 if it was too long ago or no round was
   /// answered.
   var roundSent: UInt64 = 0
+  /// A round that the member has not answered yet, and the leader's tick at which it was sent. No
+  /// later round takes its place before it is answered.
+  var awaitedRound: SentRound?
 
   init(match: LogIndex, next: LogIndex, inFlightMessagesMax: Int) {
     self.match = match
@@ -64,7 +69,8 @@ struct Progress: Hashable, Sendable {
     self.next = next
     match = min(match, next.previous)
     flow = .probe(isPaused: false)
-    probedThrough = nil
+    hasProbedWithEntries = false
+    isLoading = false
     window.removeAll()
   }
 
@@ -73,20 +79,22 @@ struct Progress: Hashable, Sendable {
   mutating func accept(upTo index: LogIndex) -> Bool {
     guard index >= match else { return false }
     match = index
-    quietRounds = 0
     window.remove(upTo: index)
-    switch flow {
-    case .probe:
-      // A long probe arrives in parts. If the rest is lost, the member refuses the next append. If
-      // only a repetition without entries has arrived, all of it is lost.
-      let probed: LogIndex = probedThrough.take() ?? .zero
-      let sent: LogIndex = index >= next ? max(index, probed) : index
-      if sent > index { window.add(sent) }
-      next = sent.next
+    if flow != .replicate || index >= next {
+      next = index.next
       flow = .replicate
-    case .replicate: next = max(next, index.next)
+      hasProbedWithEntries = false
+      isLoading = false
     }
     return true
+  }
+
+  /// Records an append with the entries from `next` to `last`. Precondition: replicating.
+  mutating func noteSent(through last: LogIndex, byteCount: Int) {
+    precondition(flow == .replicate && last >= next, "an append continues the previous one")
+    isLoading = false
+    next = last.next
+    window.add(last, byteCount: byteCount)
   }
 
   /// Whether a refusal of the append after `previous` is current, not late.
@@ -103,69 +111,59 @@ struct Progress: Hashable, Sendable {
 
   /// Handles the answer to a heartbeat, after which an unanswered append may be lost.
   mutating func resume() {
-    switch flow {
-    case .probe: flow = .probe(isPaused: false)
-    case .replicate:
-      quietRounds += 1
-      if window.isFull { window.removeFirst() }
-    }
+    if flow != .replicate { flow = .probe(isPaused: false) }
   }
 
-  /// Most unanswered appends of full length. A member that needs such appends is far behind, and
-  /// its entries are read from disk. More appends would only queue there, and later ones would
-  /// arrive too early.
+  /// Most unanswered appends of full length. A member that needs such appends is far behind. More
+  /// of them would only delay the heartbeats on its link.
   static let longAppendsMax = 4
-  /// After this many answered heartbeats without an acknowledgement, the unanswered appends may be
-  /// lost. The limit is high because reading them from a busy disk takes long, and sending again
-  /// too early means reading everything again.
-  private static let quietRoundsMax = 200
 
-  /// Whether another append may be sent now. `isLong`: it has the maximum number of entries.
-  func hasRoom(isLong: Bool) -> Bool {
-    !window.isFull && !(isLong && window.count >= Self.longAppendsMax)
-  }
-
-  /// Whether to check if the last long appends arrived. Returns true once per ``quietRoundsMax``
-  /// answered heartbeats without an acknowledgement.
-  mutating func isDoubtful() -> Bool {
-    guard quietRounds >= Self.quietRoundsMax else { return false }
-    quietRounds = 0
-    return true
+  /// Whether the unanswered appends leave room for another one. `isLong`: it has the maximum number
+  /// of entries.
+  func hasRoom(isLong: Bool, byteCountMax: Int) -> Bool {
+    !window.isFull && window.byteCount < byteCountMax
+      && !(isLong && window.count >= Self.longAppendsMax)
   }
 }
 
-/// A ring buffer with the last index of each unanswered append, oldest first. Allocates once.
+/// A ring buffer with the unanswered appends, oldest first. Allocates once.
 struct InFlightWindow: Hashable, Sendable {
-  private var slots: [LogIndex]
+  private struct Append: Hashable {
+    var last: LogIndex = .zero
+    var byteCount: Int = 0
+  }
+
+  private var slots: [Append]
   private var start = 0
   /// Number of unanswered appends. Invariant: at most the capacity.
   private(set) var count = 0
+  /// The sum of their sizes.
+  private(set) var byteCount: Int = 0
 
-  init(capacity: Int) { slots = [LogIndex](repeating: .zero, count: capacity) }
+  init(capacity: Int) { slots = [Append](repeating: Append(), count: capacity) }
 
   var isFull: Bool { count == slots.count }
 
   /// Adds an append that ends at `index`. Precondition: not full.
-  mutating func add(_ index: LogIndex) {
+  mutating func add(_ index: LogIndex, byteCount: Int) {
     precondition(!isFull, "the window is full")
-    slots[(start + count) % slots.count] = index
+    slots[(start + count) % slots.count] = Append(last: index, byteCount: byteCount)
     count += 1
+    self.byteCount += byteCount
   }
 
   /// Removes the appends that end at or before `index`: they arrived.
   mutating func remove(upTo index: LogIndex) {
-    while count > 0 && slots[start] <= index { removeFirst() }
-  }
-
-  /// Removes the oldest. Precondition: not empty.
-  mutating func removeFirst() {
-    precondition(count > 0, "the window is empty")
-    start = (start + 1) % slots.count
-    count -= 1
+    while count > 0 && slots[start].last <= index {
+      byteCount -= slots[start].byteCount
+      start = (start + 1) % slots.count
+      count -= 1
+    }
   }
 
   mutating func removeAll() {
     start = 0
     count = 0
+    byteCount = 0
   }
 }

@@ -14,4 +14,8 @@ package struct RaftCanary: OptionSet, Sendable {
   package static let splitsVotes = RaftCanary(rawValue: 2)
   /// A leader sends the entries of an unanswered probe again after each heartbeat.
   package static let repeatsProbes = RaftCanary(rawValue: 4)
+  /// A leader limits only the number of unanswered appends.
+  package static let ignoresBytesInFlight = RaftCanary(rawValue: 8)
+  /// Answers of any age keep a leader in its role.
+  package static let countsLateAnswers = RaftCanary(rawValue: 16)
 }

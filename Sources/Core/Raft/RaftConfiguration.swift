@@ -19,6 +19,10 @@ package struct RaftConfiguration: Sendable {
   package let electionTicksMax: Int
   /// Most unanswered appends with entries per follower.
   package let inFlightMessagesMax: Int
+  /// The size of the unanswered appends at which a follower gets no further one. Only the caller
+  /// knows sizes, so it must then report each append with ``RaftInput/sent(_:byteCount:to:)``. Nil
+  /// if there is no such limit.
+  package var inFlightByteCountMax: Int?
   /// Most entries in one append.
   package let entriesPerMessageMax: Int
   /// Length of a leader's lease: for this many ticks after it sent a heartbeat round that a

@@ -29,6 +29,10 @@ package enum RaftInput: Hashable, Sendable {
   /// The caller's storage made all entries up to and including this one durable, in the order of
   /// the effects. Ignored if the log no longer contains the entry.
   case persisted(EntryID)
+  /// The caller has carried out a ``RaftEffect/sendEntries(_:to:)``. The request has the entries
+  /// that were sent, which may be only the first ones, but at least one. Entries that could not be
+  /// read are reported as sent, and count as lost. See ``RaftConfiguration/inFlightByteCountMax``.
+  case sent(AppendRequest, byteCount: Int, to: NodeID)
   /// Transfer leadership to `to`, or if nil to the most caught-up voter that is reachable. Ends
   /// with ``RaftEffect/transferEnded(succeeded:)``; abandoned after `electionTicksMin` ticks.
   case transferLeadership(to: NodeID?)

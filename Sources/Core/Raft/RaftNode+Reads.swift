@@ -118,6 +118,9 @@ extension RaftNode {
   func noteAnswer(_ leader: inout LeaderState, round: UInt64, promisedTicks: Int, by position: Int)
   {
     leader.progress[position].roundHeard = round
+    if let awaited = leader.progress[position].awaitedRound, awaited.round <= round {
+      leader.progress[position].awaitedRound = nil
+    }
     guard promisedTicks >= configuration.promisedTicks else { return }
     if let sent = leader.rounds.first(where: { $0.round == round }) {
       leader.progress[position].roundSent = UInt64(sent.tick) + 1

@@ -10,6 +10,9 @@ extension RaftNode {
     noteRound(&leader)
     guard maySpeak(leader) else { return }
     for (position, peer) in voterSet.ids.enumerated() where position != voterSet.ownPosition {
+      if leader.progress[position].awaitedRound == nil {
+        leader.progress[position].awaitedRound = SentRound(round: leader.round, tick: leader.ticks)
+      }
       let held = min(leader.progress[position].match, commit)
       leader.progress[position].commitSent = max(leader.progress[position].commitSent, held)
       effects.append(
@@ -61,28 +64,55 @@ extension RaftNode {
     case .probe(isPaused: false):
       let next: LogIndex = leader.progress[position].next
       let isRepeated: Bool =
-        leader.progress[position].probedThrough != nil
+        leader.progress[position].hasProbedWithEntries
         && !configuration.canary.contains(.repeatsProbes)
       let count: Int = isRepeated ? 0 : countToSend(to: position, from: next)
       guard count > 0 || evenIfEmpty else { return }
-      if count > 0 { leader.progress[position].probedThrough = next.advanced(by: count).previous }
+      if count > 0 { leader.progress[position].hasProbedWithEntries = true }
       leader.progress[position].flow = .probe(isPaused: true)
       sendAppend(&leader, count: count, to: position, into: &effects)
     case .replicate:
-      var count = countToSend(to: position, from: leader.progress[position].next)
-      let isLong = { $0 == self.configuration.entriesPerMessageMax }
-      let isStuck = isLong(count) && !leader.progress[position].hasRoom(isLong: true)
-      if evenIfEmpty && (count == 0 || (isStuck && leader.progress[position].isDoubtful())) {
+      var needsEmpty: Bool = evenIfEmpty
+      while !leader.progress[position].isLoading {
+        let next: LogIndex = leader.progress[position].next
+        let count: Int = countToSend(to: position, from: next)
+        guard count > 0, hasRoom(leader.progress[position], for: count) else { break }
+        needsEmpty = false
+        sendAppend(&leader, count: count, to: position, into: &effects)
+        if configuration.inFlightByteCountMax == nil {
+          leader.progress[position].noteSent(through: next.advanced(by: count - 1), byteCount: 0)
+        } else {
+          leader.progress[position].isLoading = true
+        }
+      }
+      // If the unanswered appends were lost, the member refuses this one.
+      if needsEmpty, !leader.progress[position].isLoading {
         sendAppend(&leader, count: 0, to: position, into: &effects)
       }
-      while count > 0 && leader.progress[position].hasRoom(isLong: isLong(count)) {
-        let next = leader.progress[position].next
-        sendAppend(&leader, count: count, to: position, into: &effects)
-        leader.progress[position].next = next.advanced(by: count)
-        leader.progress[position].window.add(next.advanced(by: count).previous)
-        count = countToSend(to: position, from: leader.progress[position].next)
-      }
     }
+  }
+
+  private func hasRoom(_ progress: Progress, for count: Int) -> Bool {
+    let isUnlimited: Bool = configuration.canary.contains(.ignoresBytesInFlight)
+    return progress.hasRoom(
+      isLong: count == configuration.entriesPerMessageMax,
+      byteCountMax: isUnlimited ? .max : configuration.inFlightByteCountMax ?? .max)
+  }
+
+  /// Records how much of an append the caller has sent, and sends the next one if there is room.
+  mutating func sent(
+    _ request: AppendRequest, byteCount: Int, to peer: NodeID, into effects: inout [RaftEffect]
+  ) {
+    guard request.term == term, let position = voterSet.position(of: peer),
+      var leader = takeLeader()
+    else { return }
+    defer { state = .leader(leader) }
+    // The leader may have gone back to another entry while the caller was reading.
+    guard leader.progress[position].isLoading,
+      leader.progress[position].next == request.previous.index.next
+    else { return }
+    leader.progress[position].noteSent(through: request.lastIndex, byteCount: byteCount)
+    sendAppends(&leader, to: position, evenIfEmpty: false, into: &effects)
   }
 
   /// Whether this node's term is durable. If it were not, the node could lead the same term again

@@ -19,15 +19,35 @@ extension RaftNode {
     let hearsMajority = voterSet.hasMajority { position in
       position == voterSet.ownPosition
         || leader.progress[position].ticksSilent < configuration.electionTicksMin
+          && !isLate(leader.progress[position], at: leader.ticks)
     }
     if hearsMajority && leader.ticksSinceHeartbeat >= configuration.heartbeatTicks {
       sendHeartbeats(&leader, into: &effects)
     }
     sendLateCommits(&leader, into: &effects)
     state = .leader(leader)
+    guard !hearsMajority else { return }
     // Check-quorum (thesis §6.2): by now the other nodes may have elected another leader.
-    if !hearsMajority { becomeFollower(term: term, leader: nil, into: &effects) }
+    becomeFollower(term: term, leader: nil, into: &effects)
+    // The others wait until this node's messages have crossed its slow links. They go first then.
+    if leader.progress.contains(where: {
+      isLate($0, at: leader.ticks) && $0.ticksSilent < configuration.electionTicksMin
+    }) {
+      timer.redraw(extraTicks: 6 * configuration.electionTicksMin)
+    }
   }
+
+  /// Whether the member's link is too slow even for heartbeats, so that its answers become older
+  /// and older. Large appends explain a delay, and would cause it under any other leader too.
+  private func isLate(_ progress: Progress, at tick: Int) -> Bool {
+    guard let awaited = progress.awaitedRound, !configuration.canary.contains(.countsLateAnswers)
+    else { return false }
+    return tick - awaited.tick >= 3 * configuration.electionTicksMin
+      && progress.window.byteCount < Self.smallByteCountMax
+  }
+
+  /// Appends of this size together delay no heartbeat on a link that works.
+  private static let smallByteCountMax: Int = 16 << 10
 
   /// Advances the leader's counters: ticks since the last heartbeat, ticks without a message from
   /// each peer, and the time limit of a transfer.

@@ -188,7 +188,8 @@ package struct RaftNode: Sendable {
     return zip(voterSet.ids, leader.progress).map { id, progress in
       PeerProgress(
         id: id, match: progress.match, next: progress.next, flow: progress.flow,
-        inFlightMessages: progress.window.count, ticksSilent: progress.ticksSilent)
+        inFlightMessages: progress.window.count, inFlightByteCount: progress.window.byteCount,
+        ticksSilent: progress.ticksSilent)
     }
   }
 
@@ -210,6 +211,8 @@ package struct RaftNode: Sendable {
     case .read(let context, let overdue):
       read(context: context, ticksOverdue: overdue, into: &effects)
     case .persisted(let entry): persisted(entry, into: &effects)
+    case .sent(let request, let byteCount, let peer):
+      sent(request, byteCount: byteCount, to: peer, into: &effects)
     case .transferLeadership(let target): transferLeadership(to: target, into: &effects)
     case .outgrow(let later): outgrow(later, into: &effects)
     case .unreachable(let peer): unreachable(peer)

@@ -60,7 +60,7 @@ struct LeaderState: Sendable {
 }
 
 /// A heartbeat round and when it was sent.
-struct SentRound: Sendable {
+struct SentRound: Hashable, Sendable {
   let round: UInt64
   /// The leader's ``LeaderState/ticks`` when it was sent.
   let tick: Int

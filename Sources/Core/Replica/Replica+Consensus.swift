@@ -28,8 +28,7 @@ extension Replica {
         let first = Int(range.first.rawValue - firstIndex.rawValue)
         let last = Int(range.last.rawValue - firstIndex.rawValue)
         append(Array(batches[first...last]), into: &effects)
-      case .send where isFenced, .sendAfterPersist where isFenced, .sendEntries where isFenced:
-        break
+      case .send where isFenced, .sendAfterPersist where isFenced: break
       case .send(let message, let peer): effects.append(.send(.raft(message), to: peer))
       case .sendAfterPersist(let message, let peer):
         effects.append(.sendAfterStore(.raft(message), to: peer))
@@ -99,7 +98,7 @@ extension Replica {
     }
   }
 
-  private func send(
+  private mutating func send(
     _ request: AppendRequest, to peer: NodeID, into effects: inout [ReplicaEffect]
   ) {
     var batches: [Batch] = []
@@ -113,17 +112,26 @@ extension Replica {
       }
       batches.append(batch)
     }
-    sendInFrames(request, batches, to: peer, into: &effects)
+    send(request, batches, to: peer, into: &effects)
   }
 
-  /// Sends the batches in one frame if they fit, otherwise in as many as needed.
-  private func sendInFrames(
+  /// Sends as many of the request's first batches as fit into one append, and tells consensus. If
+  /// none could be read, the append counts as lost.
+  mutating func send(
     _ request: AppendRequest, _ batches: [Batch], to peer: NodeID,
     into effects: inout [ReplicaEffect]
   ) {
-    for part in AppendParts(request: request, batches: batches) {
-      effects.append(.send(.append(part.request, batches: part.batches), to: peer))
+    guard raft.role == .leader, raft.term == request.term else { return }
+    let count: Int = AppendParts.countInOneFrame(
+      batches[...], limit: configuration.appendByteCountMax)
+    let first: [Batch] = count == batches.count ? batches : Array(batches.prefix(count))
+    var part: AppendRequest = request
+    if count > 0 {
+      part.entryTerms.removeLast(request.entryTerms.count - count)
+      if !isFenced { effects.append(.send(.append(part, batches: first), to: peer)) }
     }
+    let byteCount: Int = first.reduce(0) { $0 + $1.bytes.count }
+    raft.step(.sent(part, byteCount: byteCount, to: peer), into: &raftEffects)
   }
 
   private mutating func roleChanged(

@@ -271,6 +271,8 @@ package struct Replica {
       isLedgerAway = false
       _ = finish(work, into: &effects)
       askLedger(into: &effects)
+    case .loaded(let request, let batches, let peer):
+      send(request, batches, to: peer, into: &effects)
     case .searched(let work): finish(work, into: &effects)
     case .searchFailed(let error): report(error, into: &effects)
     case .peerConnected(let peer, let identity):

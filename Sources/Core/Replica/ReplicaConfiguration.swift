@@ -43,6 +43,9 @@ package struct ReplicaConfiguration: Sendable {
   /// Most bytes of uncompressed records in one batch. Invariant: at most the segment format's
   /// limit.
   package var batchByteCountMax = 1 << 20
+  /// Most bytes of batches in one append, unless it has only one. A follower hears nothing from its
+  /// leader while an append crosses their link.
+  package var appendByteCountMax: Int = 1 << 20
   /// Most batches that the leader has proposed and that are not committed yet. More of them overlap
   /// disk and network better; fewer make larger batches.
   package var batchesInFlightMax = 2

@@ -65,7 +65,8 @@ package enum ReplicaEffect: Sendable {
   /// Send this message after all storage commands given before are durable.
   case sendAfterStore(PeerMessage, to: NodeID)
   /// The batches that the follower needs are no longer in memory. Read the batches after `previous`
-  /// from the segments, as many of those named as one frame can carry, and send them.
+  /// from the segments, as many of those named as one append can carry, and report them with
+  /// ``ReplicaInput/loaded(_:_:for:)``.
   case readAndSend(AppendRequest, to: NodeID)
   /// Answer a client's submission.
   case settle(SubmissionAnswer)

@@ -1,6 +1,8 @@
 package import LedgerRecords
 package import Bytes
 package import Ledger
+package import Raft
+package import SegmentLog
 
 /// An event that a replica must process.
 package enum ReplicaInput: Sendable {
@@ -25,6 +27,9 @@ package enum ReplicaInput: Sendable {
   case built(BatchWork)
   /// The ledger stage has applied batches: ``ReplicaEffect/apply(_:)``.
   case applied(LedgerWork)
+  /// The first batches of a ``ReplicaEffect/readAndSend(_:to:)`` have been read; none if that
+  /// failed.
+  case loaded(AppendRequest, [Batch], for: NodeID)
   /// A search for an old payment has ended: ``ReplicaEffect/search(_:)``.
   case searched(SubmissionSearch)
   /// A search for old payments of a list or for a reader has failed.

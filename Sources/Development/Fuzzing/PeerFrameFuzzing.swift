@@ -41,16 +41,22 @@ enum PeerFrameFuzzing {
     return Array(writer.bytes.dropFirst(4))
   }
 
-  /// Checks that a split append request has the same batches, and that each part can be decoded.
+  /// Checks that the batches can be sent in parts, and that each part can be decoded.
   private static func checkParts(_ request: AppendRequest, _ batches: [Batch]) {
     var opener = BatchOpener()
     var hashes: [Digest256] = []
-    for part in AppendParts(request: request, batches: batches) {
-      let bytes = encoded(.append(part.request, batches: part.batches))
+    var part: AppendRequest = request
+    while hashes.count < batches.count {
+      let rest: ArraySlice<Batch> = batches[hashes.count...]
+      let first: [Batch] = Array(rest.prefix(AppendParts.countInOneFrame(rest)))
+      part.entryTerms = first.map(\.header.term)
+      let bytes = encoded(.append(part, batches: first))
       guard
-        case .append(_, let read)? = try? PeerFrame.decode(bytes.span.bytes, opener: &opener)
+        case .append(_, let read)? = try? PeerFrame.decode(bytes.span.bytes, opener: &opener),
+        let last = read.last
       else { preconditionFailure("each part of an append request can be decoded") }
       hashes += read.map(\.header.hash)
+      part.previous = EntryID(index: last.index, term: last.term)
     }
     precondition(hashes == batches.map(\.header.hash), "the parts contain all batches in order")
   }

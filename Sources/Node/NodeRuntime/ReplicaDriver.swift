@@ -4,9 +4,9 @@ package import ClockSync
 package import Evidence
 import HybridTime
 package import Ledger
-import Raft
+package import Raft
 package import Replica
-import SegmentLog
+package import SegmentLog
 package import Trust
 
 /// Drives a replica over any environment. It passes events to the replica in the order in which
@@ -215,6 +215,11 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   package mutating func applied(_ work: LedgerWork) {
     makeUpForTicks(environment.hostTime())
     step(.applied(work))
+  }
+
+  /// Reports the batches that were read for a follower.
+  package mutating func loaded(_ request: AppendRequest, _ batches: [Batch], for peer: NodeID) {
+    step(.loaded(request, batches, for: peer))
   }
 
   /// Reports that a search for an old payment has ended.

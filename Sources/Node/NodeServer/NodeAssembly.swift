@@ -110,6 +110,7 @@ extension NodeAssembly {
         environment.stages.built = { core.built($0) }
         environment.stages.applied = { core.applied($0) }
         environment.stages.searched = { core.searched($0) }
+        environment.catchUp.loaded = { core.loaded($0, $1, for: $2) }
         snapshots.image = { core.image() }
         environment.savedState.replaceSnapshot.withLock { [snapshots, core, environment] in
           $0 = { damaged in

@@ -48,11 +48,14 @@ extension Replica {
 
   /// Compares this node's progress with that of the others. A node that lags does not want to lead.
   mutating func reviewStalls(into effects: inout [ReplicaEffect]) {
-    // What is committed and not durable here is durable on a majority of the others.
+    // What is committed and not durable here is durable on a majority of the others. A follower
+    // that acknowledges nothing may learn of commits only from their digests.
+    let committed: LogIndex =
+      raft.durable < raft.last.index ? max(raft.commit, appliedByOthers) : .zero
     let isDeaf: Bool = configuration.stallCanary == .ignoresOtherDisks
     stalls.disk.tick(
       tick, reached: raft.durable, due: raft.last.index,
-      others: isDeaf ? raft.last.index : raft.commit)
+      others: isDeaf ? raft.last.index : committed)
     let due: LogIndex = ledgerDue
     let others: LogIndex = due > state.last.index ? appliedByOthers : .zero
     stalls.ledger.tick(tick, reached: state.last.index, due: due, others: others)

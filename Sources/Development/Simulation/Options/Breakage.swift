@@ -10,6 +10,8 @@ package enum Breakage: String, Sendable, CaseIterable {
   case oneWayLinks
   /// One link carries only a few messages a second.
   case narrowLink
+  /// No link of the leader can carry all its heartbeats.
+  case narrowLeader
   /// Each flush of every node takes seconds.
   case slowDisks
   /// The leader's process ends, and the pre-votes of its two followers cross.

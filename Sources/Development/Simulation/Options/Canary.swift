@@ -57,4 +57,8 @@ package enum Canary: String, Sendable, CaseIterable {
   case votesSplit = "votes-split"
   /// A node that returns is sent its backlog again after each heartbeat.
   case backlogRepeated = "backlog-repeated"
+  /// A leader limits only the number of unanswered appends, and not their size.
+  case bytesUnlimited = "bytes-unlimited"
+  /// A leader keeps its role although all its links are too slow for its heartbeats.
+  case lateLeaderStays = "late-leader-stays"
 }

@@ -20,6 +20,8 @@ package struct NodeOptions: Sendable {
   package var electionTicksMax: Int
   /// Maximum number of unacknowledged appends to one follower.
   package var inFlightMessagesMax: Int
+  /// Maximum size of one append, bytes. A follower may have twice that unacknowledged.
+  package var appendByteCountMax: Int
   /// Whether a leader serves reads under a lease, without asking a majority.
   package var hasLease: Bool
   /// Maximum number of entries in one append.
@@ -70,6 +72,8 @@ package struct NodeOptions: Sendable {
     snapshotEventsMin = random.pick([0, 5, 20, 100, 400])
     heldTransactionsMax = random.pick([1, 10, 60, 1 << 20])
     inlineByteCountMax = random.pick([0, 150, 16 << 10])
+    // It follows from other options, so that a seed keeps the rest of its options.
+    appendByteCountMax = [512, 4 << 10, 1 << 20][electionTicksMax % 3]
   }
 }
 
@@ -260,7 +264,11 @@ package struct SimulationOptions: Sendable {
     case .stalledLeaderStays: useOnly(.hungDisk)
     case .slowLeaderResigns: useOnly(.slowDisks)
     case .votesSplit: useOnly(.crossingVotes)
-    case .backlogRepeated: useOnly(.slowReturn)
+    case .backlogRepeated, .bytesUnlimited: useOnly(.slowReturn)
+    case .lateLeaderStays:
+      useOnly(.narrowLeader)
+      // Appends still cross the links within an election timeout.
+      node.heartbeatTicks = 2
     case .secondLedger: losesMajority = true
     case .retryConfirmedAlone, .restoreMarkIgnored, .outdatedNodeVotes:
       (losesMajority, restoresMajority) = (false, true)

@@ -36,6 +36,13 @@ extension World {
     case .narrowLink:
       setBandwidth(2000, between: leader, and: follower)
       checkPaymentsResume(at: voters)
+    case .narrowLeader:
+      // A heartbeat has about 30 bytes.
+      let needed: Int64 =
+        30 * Span.second / Self.tickNanoseconds / Int64(leader.options.heartbeatTicks)
+      let rate: Int64 = faultRandom.span(needed / 3...needed * 9 / 10)
+      for other in followers { setBandwidth(rate, between: leader, and: other) }
+      checkPaymentsResume(at: followers, pause: Span.second)
     case .slowDisks: slowDownAll(voters)
     case .crossingVotes: crossVotes(of: followers, after: leader)
     case .slowReturn: bringBack(follower, to: leader, among: voters)
@@ -84,7 +91,8 @@ extension World {
   /// Checks that a payment is acknowledged in time which was sent a second after the breakage, and
   /// after the cluster has reacted to it.
   private func checkPaymentsResume(
-    at healthy: [SimulatedHost], hasReacted: () -> Bool = { true }
+    at healthy: [SimulatedHost], pause: Int64 = 0,
+    hasReacted: () -> Bool = { true }
   ) {
     var began: Int64 = now
     var calls: [Int] = []
@@ -103,6 +111,7 @@ extension World {
       isCounting = isCounting || now - began >= Span.second && hasReacted()
       let call: Int = pay(at: faultRandom.pick(healthy))
       if isCounting { calls.append(call) }
+      if pause > 0 { run(for: pause) }
     }
     statistics.resumedAfterMax = now - began
   }
@@ -178,7 +187,16 @@ extension World {
     let elections: Int = statistics.electionCount
     let due: Int = leader.log.count
     let end: Int64 = now + Self.settlingNanosecondsMax
-    run { follower.log.count >= due || now > end }
+    let sizeMax: Int = leader.log.map { BatchHeader.byteCount + $0.records.count + 64 }.max() ?? 0
+    let appendMax: Int = leader.options.appendByteCountMax
+    run {
+      let inFlight: Int =
+        leader.process?.node.snapshot().progress.map(\.inFlightByteCount).max() ?? 0
+      if inFlight > 2 * appendMax + max(appendMax, sizeMax) {
+        fail("unanswered appends are limited in bytes", "\(inFlight) bytes are in flight")
+      }
+      return follower.log.count >= due || now > end
+    }
     run(for: Span.second)
     // Messages that overtake each other are refused, and a new leader begins again.
     guard options.network.transport == .stream, statistics.electionCount == elections else {

@@ -43,6 +43,10 @@ extension World {
     if options.canary == .slowLeaderResigns { configuration.stallCanary = .ignoresOtherDisks }
     if options.canary == .votesSplit { configuration.raft.canary = .splitsVotes }
     if options.canary == .backlogRepeated { configuration.raft.canary = .repeatsProbes }
+    if options.canary == .bytesUnlimited { configuration.raft.canary = .ignoresBytesInFlight }
+    if options.canary == .lateLeaderStays { configuration.raft.canary = .countsLateAnswers }
+    configuration.appendByteCountMax = node.appendByteCountMax
+    configuration.raft.inFlightByteCountMax = 2 * node.appendByteCountMax
     configuration.appliesUncommitted = options.canary == .answeredBeforeCommit
     configuration.features = features(of: host)
     configuration.members = host.configured

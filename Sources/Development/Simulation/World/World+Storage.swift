@@ -69,14 +69,12 @@ extension World {
   ///
   /// Reads for one peer run one at a time, as in `CatchUpReader` of NodeServer.
   func read(_ request: AppendRequest, for peer: NodeID, at host: SimulatedHost) {
-    var queue = host.catchUps[peer, default: CatchUpQueue()]
-    queue.add(request)
-    host.catchUps[peer] = queue
+    host.catchUps[peer, default: CatchUpQueue()].add(request)
     readNext(for: peer, at: host)
   }
 
   private func readNext(for peer: NodeID, at host: SimulatedHost) {
-    guard let request = host.catchUps[peer]?.next() else { return }
+    guard let request = host.catchUps[peer]?.begin() else { return }
     schedule(
       .readDone(host.position, life: host.life, request, peer: peer),
       in: nodeRandom.span(50 * Span.microsecond...2 * Span.millisecond) * host.diskSlowness)
@@ -84,19 +82,15 @@ extension World {
 
   func finishRead(_ request: AppendRequest, for peer: NodeID, at host: SimulatedHost, _ life: Int) {
     guard host.life == life, let process = host.process else { return }
+    statistics.catchUpReads += 1
+    var batches: [Batch] = []
     defer {
-      host.catchUps[peer]?.isReading = false
+      host.catchUps[peer]?.end()
+      act(host, life) { node, _ in node.loaded(request, batches, for: peer) }
       readNext(for: peer, at: host)
     }
-    statistics.catchUpReads += 1
-    var pieces = CatchUpBatches(request, reader: process.reader)
     do {
-      while let piece = try pieces.next() {
-        for part in AppendParts(request: piece.request, batches: piece.batches) {
-          send(
-            .append(part.request, batches: part.batches), from: host, to: peer)
-        }
-      }
+      batches = try process.reader.batches(of: request, byteLimit: host.options.appendByteCountMax)
     } catch {
       trace.note(now, "node \(host.id.rawValue) cannot read batches for a peer: \(error)")
       met(error, at: host)
@@ -121,28 +115,5 @@ extension World {
     guard host.life == life, let process = host.process else { return }
     let answer = process.reader.answer(request, ends: ends) { met($0, at: host) }
     send(.batches(answer), from: host, to: peer)
-  }
-}
-
-/// Pending reads for one follower.
-struct CatchUpQueue {
-  private static let waitingMax = 4
-
-  private var waiting: [AppendRequest] = []
-  var isReading = false
-
-  /// Adds a request. It replaces waiting requests of another term, which are obsolete, and those
-  /// that start at the same position. If the queue is full, the new request is dropped.
-  mutating func add(_ request: AppendRequest) {
-    waiting.removeAll { $0.term != request.term || $0.previous == request.previous }
-    if waiting.count < Self.waitingMax { waiting.append(request) }
-  }
-
-  /// Returns the next request and marks it as being read. Nil if a read is in progress or none
-  /// waits.
-  mutating func next() -> AppendRequest? {
-    guard !isReading, !waiting.isEmpty else { return nil }
-    isReading = true
-    return waiting.removeFirst()
   }
 }

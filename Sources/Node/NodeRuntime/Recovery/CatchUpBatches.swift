@@ -3,35 +3,39 @@ package import Raft
 package import Replica
 package import SegmentLog
 
-/// Reads the batches of an append request from the segments, in pieces of one frame, so that few of
-/// them are in memory at a time.
-package struct CatchUpBatches<FileSystem: LogFileSystem>: Sendable {
-  private let reader: LogReader<FileSystem>
-  private var rest: AppendRequest
+/// The reads from the segments that one follower needs. They run one at a time.
+package struct CatchUpQueue: Sendable {
+  private var current: AppendRequest?
+  /// Consensus waits only for its latest request.
+  private var waiting: AppendRequest?
 
-  /// Creates a sequence for `request`. Nothing is read yet.
-  package init(_ request: AppendRequest, reader: LogReader<FileSystem>) {
-    self.reader = reader
-    rest = request
+  package init() {}
+
+  /// Adds a request, unless its first batches are being read already.
+  package mutating func add(_ request: AppendRequest) {
+    let isBeingRead: Bool = current?.term == request.term && current?.previous == request.previous
+    waiting = isBeingRead ? nil : request
   }
 
-  /// The next piece, with the request that matches it. `nil` when all batches were read, and when a
-  /// change of leader has replaced the requested batches, so that the request is out of date.
-  package mutating func next() throws(LogError) -> (request: AppendRequest, batches: [Batch])? {
-    guard !rest.entryTerms.isEmpty else { return nil }
+  /// The request to read now; nil if one is being read, or if none waits.
+  package mutating func begin() -> AppendRequest? {
+    guard current == nil else { return nil }
+    current = waiting.take()
+    return current
+  }
+
+  /// Notes that the read has ended.
+  package mutating func end() { current = nil }
+}
+
+extension LogReader {
+  /// Reads the first batches of an append request, about `byteLimit` bytes of them. Returns none if
+  /// a change of leader has replaced them.
+  package func batches(of request: AppendRequest, byteLimit: Int) throws(LogError) -> [Batch] {
     // Without the last index, a request for a few small batches would read and open a whole frame.
-    let end = LogIndex(rest.previous.index.rawValue + UInt64(rest.entryTerms.count))
-    let batches = try reader.batches(
-      from: rest.previous.index.next, byteLimit: AppendParts.byteCountMax, through: end)
-    guard let last = batches.last, zip(batches, rest.entryTerms).allSatisfy({ $0.term == $1 })
-    else {
-      rest.entryTerms.removeAll()
-      return nil
-    }
-    let piece = (request: rest, batches: batches)
-    rest.previous = EntryID(index: last.index, term: last.term)
-    rest.entryTerms.removeFirst(batches.count)
-    return piece
+    let batches: [Batch] = try batches(
+      from: request.previous.index.next, byteLimit: byteLimit, through: request.lastIndex)
+    return zip(batches, request.entryTerms).allSatisfy { $0.term == $1 } ? batches : []
   }
 }
 

@@ -204,6 +204,12 @@ final class DriverLoop: @unchecked Sendable {
     schedulePump()
   }
 
+  /// Batches have been read for a follower. On the loop.
+  func loaded(_ request: AppendRequest, _ batches: [Batch], for peer: NodeID) {
+    driver.loaded(request, batches, for: peer)
+    schedulePump()
+  }
+
   /// A search for an old payment has ended. On the loop.
   func searched(_ work: SubmissionSearch) {
     driver.searched(work)

@@ -37,7 +37,7 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
   let disk: DiskWatch
   let evidence: ReceiptService
   let savedState: StateService
-  private let catchUp: CatchUpReader<PosixFileSystem>
+  let catchUp: CatchUpReader<PosixFileSystem>
   let timeServers: NTPClient
   let journal: JournalService?
   let logger: Logger
@@ -101,7 +101,8 @@ final class ServerEnvironment: HostEnvironment, @unchecked Sendable {
       logger: logger)
     let met: @Sendable (LogError) -> Void = { [scrub] in scrub.met($0) }
     catchUp = CatchUpReader(
-      loop: loop, pool: pools.catchUp, reader: reader, transport: transport, logger: logger,
+      loop: loop, pool: pools.catchUp, reader: reader,
+      byteLimit: settings.replica.appendByteCountMax, transport: transport, logger: logger,
       met: met)
     results = ResultsRepair(
       recovered.results, reader: reader, settings,

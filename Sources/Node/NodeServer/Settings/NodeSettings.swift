@@ -109,12 +109,13 @@ package struct NodeSettings: Sendable {
   }
 
   var replica: ReplicaConfiguration {
-    let raft = RaftConfiguration(
+    var raft = RaftConfiguration(
       id: id, initial: isJoining ? .none : Membership(voters: members.map(\.id)),
       heartbeatTicks: ticks(.heartbeat),
       electionTicksMin: ticks(.electionMin), electionTicksMax: ticks(.electionMax),
       inFlightMessagesMax: 256, entriesPerMessageMax: 256,
       leaseTicks: self[.lease] / Self.tickMilliseconds)
+    raft.inFlightByteCountMax = 16 << 20
     var replica = ReplicaConfiguration(
       cluster: sandbox?.cluster ?? ClusterID(name: clusterName), raft: raft)
     replica.members = members.map {

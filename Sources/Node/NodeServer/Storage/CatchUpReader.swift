@@ -11,64 +11,50 @@ import SegmentLog
 /// Reads batches from the disk for followers that need older batches than memory holds.
 ///
 /// It uses its own thread, below the priority of payments: if these wait for the follower, the
-/// processors are free. Requests of each peer are processed one at a time and in order, so the sent
-/// batches have no gaps.
+/// processors are free.
 ///
-/// `@unchecked Sendable`: `queues` is used on `loop` only; every job returns there.
+/// `@unchecked Sendable`: `queues` and `loaded` are used on `loop` only; every job returns there.
 final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
-  private struct Queue {
-    /// The request that is being read.
-    var current: AppendRequest?
-    var waiting: [AppendRequest] = []
-  }
+  /// Receives the batches that were read for a follower. Set it before the first request.
+  var loaded: ((AppendRequest, [Batch], NodeID) -> Void)?
 
-  /// Maximum number of waiting requests for one peer. Further ones are dropped: consensus asks
-  /// again after the follower's next answer.
-  private static var waitingMax: Int { 4 }
-
+  private let byteLimit: Int
   private let loop: any EventLoop
   private let pool: NIOThreadPool
   private let reader: LogReader<FileSystem>
   private let transport: PeerTransport
   private let logger: Logger
   private let met: @Sendable (LogError) -> Void
-  private var queues: [NodeID: Queue] = [:]
+  private var queues: [NodeID: CatchUpQueue] = [:]
 
   /// Creates a reader. `pool` must be started and have one thread. `met` receives all read errors.
   init(
-    loop: any EventLoop, pool: NIOThreadPool, reader: LogReader<FileSystem>,
+    loop: any EventLoop, pool: NIOThreadPool, reader: LogReader<FileSystem>, byteLimit: Int,
     transport: PeerTransport, logger: Logger, met: @escaping @Sendable (LogError) -> Void
   ) {
     self.loop = loop
     self.pool = pool
     self.reader = reader
+    self.byteLimit = byteLimit
     self.transport = transport
     self.logger = logger
     self.met = met
   }
 
-  /// Reads and sends all entries of a request. On the loop.
+  /// Reads the first batches of a request. On the loop.
   func readAndSend(_ request: AppendRequest, to peer: NodeID) {
-    var queue = queues[peer, default: Queue()]
-    // Requests of earlier terms are obsolete.
-    queue.waiting.removeAll { $0.term != request.term || $0.previous == request.previous }
-    // The same request comes again if reading takes long.
-    let isBeingRead =
-      queue.current.map { $0.term == request.term && $0.previous == request.previous } ?? false
-    if !isBeingRead, queue.waiting.count < Self.waitingMax { queue.waiting.append(request) }
-    queues[peer] = queue
+    queues[peer, default: CatchUpQueue()].add(request)
     readNext(peer)
   }
 
   private func readNext(_ peer: NodeID) {
-    guard var queue = queues[peer], queue.current == nil, !queue.waiting.isEmpty else { return }
-    let request = queue.waiting.removeFirst()
-    queue.current = request
-    queues[peer] = queue
+    guard let request = queues[peer]?.begin() else { return }
     pool.submit { [self] state in
-      if case .active = state { read(request, for: peer) }
+      guard case .active = state else { return }
+      let batches: [Batch] = read(request, for: peer)
       loop.execute {
-        self.queues[peer]?.current = nil
+        self.queues[peer]?.end()
+        self.loaded?(request, batches, peer)
         self.readNext(peer)
       }
     }
@@ -98,25 +84,16 @@ final class CatchUpReader<FileSystem: LogFileSystem>: @unchecked Sendable {
   }
 
   /// On the pool.
-  private func read(_ request: AppendRequest, for peer: NodeID) {
+  private func read(_ request: AppendRequest, for peer: NodeID) -> [Batch] {
     HostThread.giveWay()
-    var pieces = CatchUpBatches(request, reader: reader)
     do {
-      while let piece = try pieces.next() { send(piece.request, piece.batches, to: peer) }
+      return try reader.batches(of: request, byteLimit: byteLimit)
     } catch {
       logger.error(
         "cannot read the log for a peer",
         metadata: ["peer": "\(peer.rawValue)", "error": "\(error.sentence)"])
       met(error)
-    }
-  }
-
-  private func send(_ request: AppendRequest, _ batches: [Batch], to peer: NodeID) {
-    loop.execute {
-      for part in AppendParts(request: request, batches: batches) {
-        self.transport.send(.append(part.request, batches: part.batches), to: peer)
-      }
-      self.transport.flush()
+      return []
     }
   }
 }
