@@ -209,19 +209,17 @@ def test_the_ledger_of_an_account_has_its_movements(log):
         assert f"the first is event {entries[0][0]} " in said
 
 
-def test_a_range_counts_a_group_as_one(log):
-    """A single node has no time source, so any operation may be on either side of a time."""
-    [sheet] = audit(log, "ledger", "--at=2025-01-01")[0]
+def test_a_single_node_gives_exact_balances_by_its_own_clock(log):
+    [before] = audit(log, "ledger", "--at=2025-01-01")[0]
+    assert before["accounts"] == [] and before["at"]["by_own_clock"]
+    [sheet] = audit(log, "ledger", "--at=2100-01-01")[0]
     assert "transit" in [row["account"] for row in sheet["accounts"]]
     for row in sheet["accounts"]:
-        changes = [
-            sum(Decimal(one["amount"]) for one in e["entries"] if one["account"] == row["account"])
-            for e in log.events
-        ]
-        said = log.ask(f"/v1/accounts/{row['account']}?at=2025-01-01").json()
-        for name, side in ("least_with_undatable", min), ("greatest_with_undatable", max):
-            expected = sum(side(change, 0) for change in changes)
-            assert Decimal(row[name]) == Decimal(said[f"balance_{name}"]) == expected
+        entries = (one for event in log.events for one in event["entries"])
+        total = sum(Decimal(one["amount"]) for one in entries if one["account"] == row["account"])
+        said = log.ask(f"/v1/accounts/{row['account']}?at=2100-01-01").json()
+        for name in "least_with_undatable", "greatest_with_undatable":
+            assert Decimal(row[name]) == Decimal(said[f"balance_{name}"]) == total
 
 
 def test_a_look_up_does_not_deny_a_payment_in_an_emptied_log(tmp_path):

@@ -180,7 +180,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let cluster = try cluster(hasValueDate: true)
     let log = try openLog(cluster.all)
     let times =
-      [LedgerMoment.end, .sequence(EventSequence(9)), .time(TestCluster.start - 10_000_000_000)]
+      [LedgerMoment.end, .sequence(EventSequence(9)), .time(TestCluster.start - 99_000_000_000)]
       + [.time(TestCluster.start + 1_000_000_000)]
     for (section, account) in [("ledger", nil), ("ledger-account", "account 1")]
       as [(String, String?)]

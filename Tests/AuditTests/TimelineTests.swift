@@ -237,7 +237,7 @@ func `intervals that share one nanosecond are in one group`(distance: Int64, cou
   var cluster = TestCluster(clocks: [clock, clock, clock])
   let first = try cluster.payment(1, at: TestCluster.start, "first")
   let second = try cluster.payment(2, at: TestCluster.start + distance, "second")
-  try cluster.append([first, second])
+  for payment in [first, second] { try cluster.append([payment]) }
   try cluster.writeAll()
   let summary = try sequences(cluster) { ($0.order, $0.groupsUncertain) = (.earliest, true) }
     .summary

@@ -65,6 +65,7 @@ struct UncertainPayments: Sendable {
 /// of its original.
 struct BalancesAtTime: Sendable {
   let moment: LedgerMoment
+  var model = TimeModel()
   private(set) var accounts: [AccountKey: AccountRange] = [:]
   private(set) var span = LogSpan()
   /// Number of payments that certainly count.
@@ -93,8 +94,8 @@ struct BalancesAtTime: Sendable {
   }
 
   /// Adds an event's stamp to the log's time span.
-  mutating func see(_ stamp: Stamp, isAppliedPayment: Bool) {
-    span.take(stamp, isAppliedPayment: isAppliedPayment)
+  mutating func see(_ stamp: Stamp, _ moment: PaymentMoment, isAppliedPayment: Bool) {
+    span.take(stamp, moment, isAppliedPayment: isAppliedPayment)
   }
 
   /// Records whether the payment's time is cluster time.
@@ -202,13 +203,11 @@ extension BalancesAtTime {
           + "the payment nor its batch has a synchronized timestamp. The balances and the "
           + "columns 'least' and 'greatest' exclude them."),
     ].compactMap { $0 }
-    guard isByClusterTime else { return sections }
-    return sections + [
-      ReportSection(sentences: [
-        "Payments were compared by cluster time, on which the nodes agree. Its difference from "
-          + "true time is not known."
-      ])
-    ]
+    let cluster: String =
+      "Payments were compared by cluster time, on which the nodes agree. Its difference from "
+      + "true time is not known."
+    let sentences: [String] = (isByClusterTime ? [cluster] : []) + model.sentences
+    return sections + (sentences.isEmpty ? [] : [ReportSection(sentences: sentences)])
   }
 
   /// The JSON members for uncertain payments.
@@ -223,7 +222,10 @@ extension BalancesAtTime {
       switch moment {
       case .end: [:]
       case .time(let time):
-        ["time": TimeText.exact(time), "time_ns": time, "by_cluster_time": isByClusterTime]
+        [
+          "time": TimeText.exact(time), "time_ns": time, "by_cluster_time": isByClusterTime,
+          "by_own_clock": model.loneNode != nil, "time_notes": model.sentences,
+        ]
       case .sequence(let sequence): ["sequence": sequence]
       }
     return asked + ["position": position.name]

@@ -14,10 +14,10 @@ struct LogSpan: Sendable {
   private(set) var firstPayment: Int64?
 
   /// Takes an event's stamp.
-  mutating func take(_ stamp: Stamp, isAppliedPayment: Bool) {
-    let isProof = stamp.provesTime
-    let earliest = isProof ? stamp.earliestNanoseconds : stamp.correctedNanoseconds
-    let latest = isProof ? stamp.latestNanoseconds : stamp.correctedNanoseconds
+  mutating func take(_ stamp: Stamp, _ moment: PaymentMoment, isAppliedPayment: Bool) {
+    let isProof: Bool = moment.isOwn || moment.proof == .logOrder
+    let earliest: Int64 = isProof ? moment.earliest ?? .min : stamp.correctedNanoseconds
+    let latest: Int64 = isProof ? moment.latest ?? .max : stamp.correctedNanoseconds
     firstEvent = min(firstEvent ?? .max, earliest)
     lastEvent = max(lastEvent ?? .min, latest)
     if isAppliedPayment { firstPayment = min(firstPayment ?? .max, earliest) }

@@ -46,6 +46,11 @@ extension AgreedLog {
     var statement = AccountStatement(options, writer)
     let limit = options.includesUncommitted ? lastIndex : committed
     var past = BalancesAtTime(options.moment, account: options.account)
+    if case .time = options.moment {
+      past.model = try timeModel(through: limit)
+    } else if options.account != nil {
+      past.model = TimeModel(steps: try eraSteps(through: limit))
+    }
     let isPast = options.moment != .end
     let needsEntries = isPast || options.account != nil
     let whole = try replay(through: limit, listing: needsEntries ? .all : .none) {
@@ -80,9 +85,9 @@ extension AgreedLog {
     _ statement: inout AccountStatement
   ) throws(AuditError) {
     let stamp = event.stamp(in: records)
-    past.see(stamp, isAppliedPayment: event.movesMoney)
+    let moment: PaymentMoment = past.model.moment(of: stamp, batchStamp: header.stamp)
+    past.see(stamp, moment, isAppliedPayment: event.movesMoney)
     guard event.hasEntries else { return }
-    let moment = PaymentMoment(stamp, batchStamp: header.stamp)
     if event.movesMoney { past.see(moment) }
     let certainty = past.certainty(moment, event.sequence)
     guard certainty != .after else {

@@ -1,4 +1,5 @@
 import Bytes
+import HybridTime
 import Reports
 
 /// The position of a waiting event's record, and the event's outcome.
@@ -23,17 +24,20 @@ struct RetainedBatches {
     var records: [UInt8] = []
     var index = LogIndex.zero
     var isCommitted = false
-    var isJournal = false
+    /// The leader's timestamp; nil in a journal.
+    var stamp: Stamp?
     var rows: [EventRow] = []
     /// The number of events still waiting, plus one while the batch is being read.
     var useCount = 0
+
+    var isJournal: Bool { stamp == nil }
   }
 
   private(set) var batches: [Batch] = []
   private var free: [Int32] = []
 
   mutating func retain(
-    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, isJournal: Bool = false
+    _ records: borrowing RawSpan, index: LogIndex, isCommitted: Bool, stamp: Stamp?
   ) -> Int32 {
     let slot: Int32
     if let freed = free.popLast() {
@@ -47,7 +51,7 @@ struct RetainedBatches {
     records.withUnsafeBytes { batches[number].records.append(contentsOf: $0) }
     batches[number].index = index
     batches[number].isCommitted = isCommitted
-    batches[number].isJournal = isJournal
+    batches[number].stamp = stamp
     batches[number].rows = []
     batches[number].useCount = 1
     return slot

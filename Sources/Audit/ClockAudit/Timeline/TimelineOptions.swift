@@ -40,9 +40,8 @@ package struct TimelineOptions: Sendable {
   /// clock states, and with ``showsAll`` also answers of clock sources and marks of the log's
   /// progress. Not available in the order of the log.
   package var showsJournals = false
-  /// Whether to number the groups of events that time cannot order. An event starts a new group if
-  /// its interval begins after the intervals of all previous events have ended. Requires the order
-  /// ``TimelineOrder/earliest``.
+  /// Whether to number the groups of events that time cannot order (``CertainOrder``). Requires the
+  /// order ``TimelineOrder/earliest``.
   package var groupsUncertain = false
   /// Whether to show also batches that are not certainly committed.
   package var showsUncommitted = true

@@ -38,6 +38,8 @@ struct TimelinePass<Files: LogFileSystem> {
   /// The journals, with their positions in `sources`.
   private var journals: [(reader: JournalReader<Files>, place: Int)] = []
   private var eras = ContinuousHybridTime()
+  /// The timestamp of the batch that is being read.
+  private var batchStamp: Stamp?
   /// The cluster's members according to the log; empty until a batch names them.
   private var members: Set<NodeID> = []
   /// All nodes that a membership change of the log names, and the requested one if a journal has
@@ -50,14 +52,14 @@ struct TimelinePass<Files: LogFileSystem> {
 
   init(
     _ options: TimelineOptions, _ writer: BufferedOutput, journals: [JournalReader<Files>] = [],
-    pendingReason: String? = nil
+    pendingReason: String? = nil, groups: CertainOrder? = nil
   ) {
     self.options = options
     selection = TimelineRows(options)
     if options.order != .log, options.limit <= Self.sortedLimitMax {
       first = SmallestValues(countMax: options.limit + 1)
     }
-    printer = TimelinePrinter(options, writer, pendingReason: pendingReason)
+    printer = TimelinePrinter(options, writer, pendingReason: pendingReason, groups: groups)
     for reader in journals {
       self.journals.append((reader, addSource(isJournal: true)))
     }
@@ -86,7 +88,9 @@ struct TimelinePass<Files: LogFileSystem> {
     _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome], isCommitted: Bool,
     of ledger: borrowing LedgerState
   ) throws(AuditError) -> VisitAction {
-    let slot = retained.retain(records, index: header.index, isCommitted: isCommitted)
+    let slot = retained.retain(
+      records, index: header.index, isCommitted: isCommitted, stamp: header.stamp)
+    batchStamp = header.stamp
     if let change = MembershipChange(firstOf: records) {
       members = Set(change.voters + change.outgoing + change.learners)
       membersEver.formUnion(members)
@@ -170,13 +174,21 @@ struct TimelinePass<Files: LogFileSystem> {
 
   /// The event's position in the requested order, nanoseconds.
   private mutating func position(of stamp: Stamp) -> Int64 {
-    options.order == .hlc ? eras.position(stamp.hybrid) : stamp.time(options.order)
+    if options.order == .hlc { return eras.position(stamp.hybrid) }
+    return printer.groups?.position(of: stamp, batchStamp: batchStamp ?? stamp)
+      ?? stamp.time(options.order)
   }
 
-  /// How far a journal has been read, on the scale of ``position(of:)``. Journals contain no eras.
+  /// A time of a journal on the scale of ``position(of:)``. Journals contain no eras.
+  private func journalPosition(_ time: Int64) -> Int64 {
+    if options.order == .hlc { return time &+ eras.shift }
+    return printer.groups?.scaled(time, in: batchStamp?.hybrid.era ?? 0) ?? time
+  }
+
+  /// How far a journal has been read, on that scale.
   private func newest(_ reader: JournalReader<Files>) -> Int64 {
     let newest = reader.newestNanoseconds(options.order)
-    return options.order == .hlc && newest != .min ? newest &+ eras.shift : newest
+    return newest == .min ? newest : journalPosition(newest)
   }
 
   private mutating func source(of node: NodeID) -> Int {
@@ -254,7 +266,7 @@ struct TimelinePass<Files: LogFileSystem> {
     _ header: BatchHeader, _ records: borrowing RawSpan, ofJournal place: Int,
     _ lates: inout [(Entry, Lateness)]
   ) throws(AuditError) {
-    let slot = retained.retain(records, index: header.index, isCommitted: true, isJournal: true)
+    let slot = retained.retain(records, index: header.index, isCommitted: true, stamp: nil)
     defer { retained.release(slot) }
     var cursor = RecordCursor(records)
     var sequence = header.firstSequence
@@ -277,7 +289,7 @@ struct TimelinePass<Files: LogFileSystem> {
         wallNanoseconds: stamp.hybrid.wallNanoseconds, logical: .max)
       let entry = Entry(
         key: TimelineKey(
-          timeNanoseconds: options.order == .hlc ? time &+ eras.shift : time, hybrid: hybrid,
+          timeNanoseconds: journalPosition(time), hybrid: hybrid,
           node: stamp.node, sequence: sequence),
         payload: HeldEvent(
           slot: slot, bodyStart: Int32(record.body.lowerBound),
@@ -381,10 +393,14 @@ extension AgreedLog {
   ) throws(AuditError) -> TimelineSummary {
     let readers = options.showsJournals ? journalReaders() : []
     defer { for reader in readers { for note in reader.notes { self.note(note) } } }
-    var pass = TimelinePass(
-      options, writer, journals: readers, pendingReason: finding.reason?.sentence)
-    try pass.begin()
     let limit = options.showsUncommitted ? lastIndex : committed
+    let groups: CertainOrder? =
+      !options.groupsUncertain
+      ? nil : try CertainOrder(self, through: limit, windowNanoseconds: options.windowNanoseconds)
+    for sentence in groups?.model.sentences ?? [] { note(sentence) }
+    var pass = TimelinePass(
+      options, writer, journals: readers, pendingReason: finding.reason?.sentence, groups: groups)
+    try pass.begin()
     let committed = committed
     let isPartial = options.limit < .max
     let ledger = try replay(through: limit, isPartial: isPartial, listing: .stepped) {

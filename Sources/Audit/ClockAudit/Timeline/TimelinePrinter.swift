@@ -16,8 +16,9 @@ struct TimelinePrinter {
   private var identifier: [UInt8] = []
   private var newest = EventSequence.zero
   private var reordered: ReorderedCount = ReorderedCount()
-  /// The latest possible time of any event in the present group, and the number of its events.
-  private var groupLatest = Int64.min
+  /// Set if the events are numbered by their groups.
+  private(set) var groups: CertainOrder?
+  /// The number of events in the present group.
   private var groupEventCount: UInt64 = 0
   private(set) var summary = TimelineSummary()
   /// For each node number whether a payment that the node received was shown.
@@ -26,7 +27,11 @@ struct TimelinePrinter {
   /// Why the pending batches are not proven committed; nil if there are none.
   private let pendingReason: String?
 
-  init(_ options: TimelineOptions, _ writer: BufferedOutput, pendingReason: String? = nil) {
+  init(
+    _ options: TimelineOptions, _ writer: BufferedOutput, pendingReason: String? = nil,
+    groups: CertainOrder? = nil
+  ) {
+    self.groups = groups
     self.pendingReason = pendingReason
     self.options = options
     self.writer = writer
@@ -115,6 +120,9 @@ struct TimelinePrinter {
       entry: entry, lateness: lateness, isBehind: isBehind, isCommitted: batch.isCommitted,
       isJournal: batch.isJournal, index: batch.index, row: row)
     do throws(DecodeError) {
+      if groups != nil {
+        countGroup(try record.stamp(in: batch.records.span.bytes), batch.stamp, entry.key)
+      }
       switch options.format {
       case .json: try appendJSON(line, record, batch.records.span.bytes)
       case .csv: try appendCSV(line, record, batch.records.span.bytes)
@@ -148,7 +156,6 @@ struct TimelinePrinter {
     summary.references.add(stamp.reading.reference)
     line.removeAll(keepingCapacity: true)
     if options.groupsUncertain {
-      countGroup(stamp)
       line.cell(width: 8, alignsRight: true) {
         appendDecimal(Int128(summary.groupCount), decimals: 0, to: &$0)
       }
@@ -184,14 +191,12 @@ struct TimelinePrinter {
   }
 
   /// Adds an event to the present group, or starts a new group with it.
-  private mutating func countGroup(_ stamp: Stamp) {
-    if summary.groupCount == 0 || stamp.earliestNanoseconds > groupLatest {
+  private mutating func countGroup(_ stamp: Stamp, _ batchStamp: Stamp?, _ key: TimelineKey) {
+    if groups?.beginsGroup(stamp, batchStamp: batchStamp, at: key.timeNanoseconds) == true {
       summary.groupCount += 1
       groupEventCount = 0
-      groupLatest = .min
     }
     groupEventCount += 1
-    groupLatest = max(groupLatest, stamp.latestNanoseconds)
     summary.groupEventCountMax = max(summary.groupEventCountMax, groupEventCount)
   }
 
@@ -210,7 +215,6 @@ struct TimelinePrinter {
     let stamp = try record.stamp(in: records)
     csv.removeAll()
     if options.groupsUncertain {
-      countGroup(stamp)
       csv.field(summary.groupCount)
     }
     csv.field(time: stamp.time(options.order))
@@ -239,7 +243,6 @@ struct TimelinePrinter {
     json.removeAll()
     json.beginObject()
     if options.groupsUncertain {
-      countGroup(stamp)
       json.key("group")
       json.integer(summary.groupCount)
     }

@@ -220,22 +220,35 @@ package struct LedgerTimes: Sendable {
   fileprivate let storage: any DerivedFileStorage
   fileprivate let sealed: [SealedResults]
   fileprivate let open: [TimeStretch]
+  fileprivate let voters: [NodeID]
+
+  /// All events; nil if there are none.
+  package var events: ClosedRange<EventSequence>? {
+    (open.last?.events ?? sealed.last?.events).map { EventSequence(1)...$0.upperBound }
+  }
+
+  /// See ``TimeModel/loneNode``.
+  package var loneNode: NodeID? {
+    let hasProof: Bool =
+      open.contains(where: \.hasProof) || sealed.contains { $0.facts.times.hasProof }
+    return voters.count == 1 && !hasProof ? voters[0] : nil
+  }
 
   /// Divides all events into ranges, each with whether its operations are certainly before or after
   /// `time`, or nil if they may differ.
   package func ranges(
-    at time: Int64
+    at time: Int64, by model: TimeModel = TimeModel()
   ) throws(DerivedFileProblem) -> [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] {
     var ranges: [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] = []
     func take(_ stretch: TimeStretch) {
-      let certainty = stretch.certainty(at: time)
+      let certainty = model.certainty(of: stretch, at: time)
       guard let last = ranges.last, last.is == certainty else {
         return ranges.append((stretch.events, certainty))
       }
       ranges[ranges.count - 1].events = last.events.lowerBound...stretch.events.upperBound
     }
     for segment in sealed {
-      let isUniform = segment.facts.times.certainty(at: time) != nil
+      let isUniform = model.certainty(of: segment.facts.times, at: time) != nil
       for stretch in isUniform ? [segment.facts.times] : try segment.stretches(in: storage) {
         take(stretch)
       }
@@ -283,7 +296,9 @@ extension LedgerState {
   /// The times of the operations, or nil if this ledger keeps no results.
   package var times: LedgerTimes? {
     results.storage.map {
-      LedgerTimes(storage: $0, sealed: results.sealed, open: results.stretches)
+      LedgerTimes(
+        storage: $0, sealed: results.sealed, open: results.stretches,
+        voters: cluster.membership.map { $0.voters + $0.outgoing } ?? [])
     }
   }
 }

@@ -19,9 +19,17 @@ struct TimeStretch: Hashable, Sendable {
   private var earliestMin = Int64.max
   private var latestMax = Int64.min
   /// Whether a synchronized clock limits the time of any operation.
-  private var hasProof = false
+  private(set) var hasProof = false
 
   init(_ events: ClosedRange<EventSequence>) { self.events = events }
+
+  /// Whether every operation has a latest time.
+  var isDatable: Bool { latestMax < .max }
+
+  /// The times that its operations' intervals cover; nil if it has none that proves a time.
+  var claimedTimes: ClosedRange<Int64>? {
+    hasProof ? min(earliestMin, correctedMin)...max(latestMax, correctedMax) : nil
+  }
 
   /// Takes the timestamp of operations in a batch that was closed at `batchStamp`.
   mutating func take(_ stamp: Stamp, batchStamp: Stamp) {

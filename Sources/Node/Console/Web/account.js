@@ -35,6 +35,7 @@ async function balanceAt({ account, currency }, at) {
       ? money(least, currency) : h("span", {}, money(least), " to ", money(most, currency));
     return facts([
       [`At ${moment(range.at)} UTC`, between(range.balance_least, range.balance_greatest)],
+      ["Clock", range.by_own_clock && "The node's own, which no time source has checked"],
       ["Entries that may be before or after", range.astride_count > 0 && count(range.astride_count)],
       [`With ${count(range.undatable_count)} entries of unknown time`, range.undatable_count > 0 &&
         between(range.balance_least_with_undatable, range.balance_greatest_with_undatable)],

@@ -174,6 +174,8 @@ extension APISchema {
         "balance_greatest": money, "astride_count": integer(), "entries": array(named("Entry")),
         "undatable_count": integer(), "balance_least_with_undatable": money,
         "balance_greatest_with_undatable": money,
+        "by_own_clock?": boolean(
+          "Whether a single node without a time source has used its own clock"),
       ])
     let currency = object(
       "",

@@ -24,6 +24,8 @@ private struct BalanceAtTime: Sendable {
   /// time.
   var undatable = Turnover()
   var listed: [BookEntry] = []
+  /// Whether the times are those of a single node without a time source.
+  var isByOwnClock: Bool = false
   /// The operation of the last entry, and its net change so far.
   private var last = (sequence: EventSequence.zero, change: Int128(0))
 
@@ -67,6 +69,7 @@ private struct BalanceAtTime: Sendable {
     json.member("undatable_count", undatable.count)
     json.member("balance_least_with_undatable", least - undatable.sent, key.currency)
     json.member("balance_greatest_with_undatable", greatest + undatable.received, key.currency)
+    json.member("by_own_clock", isByOwnClock)
     json.endObject()
   }
 }
@@ -123,11 +126,18 @@ extension NodeResources {
   private func range(of key: AccountKey, at time: Int64) async throws(HTTPProblem) -> BalanceAtTime
   {
     let times = try await withLedger { $0.times }
-    let ranges = try await readFiles(for: .longRead) { _ in try times?.ranges(at: time) ?? [] }
+    let model: TimeModel = try await readFiles(for: .longRead) { reader in
+      guard let events = times?.events else { return TimeModel() }
+      return try TimeModel(near: time, in: events, loneNode: times?.loneNode, read: reader.stamps)
+    }
+    let ranges = try await readFiles(for: .longRead) { _ in
+      try times?.ranges(at: time, by: model) ?? []
+    }
     var comparedCount = ranges.count
     guard comparedCount <= BalanceAtTime.comparedCountMax else { throw .tooUncertain }
     let ends = [AccountSums()] + (try await sums(of: key, after: ranges.map(\.events.upperBound)))
     var (balance, nettedCount) = (BalanceAtTime(), 0)
+    balance.isByOwnClock = model.loneNode != nil
     for (range, (before, after)) in zip(ranges, zip(ends, ends.dropFirst())) {
       var numbers = before.entryCount + 1..<after.entryCount + 1
       let isUncertain = range.is == .astride || range.is == .undatable
@@ -146,7 +156,10 @@ extension NodeResources {
         let found = try await entries(numbers.prefix(Endpoint.statementPartCount), of: key)
         numbers = numbers.dropFirst(found.count)
         for item in found {
-          let certainty = item.timing?.moment.certainty(at: time) ?? .undatable
+          let moment: PaymentMoment? = item.timing.map {
+            model.moment(of: $0.stamp, batchStamp: $0.moment.batchStamp)
+          }
+          let certainty: MomentCertainty = moment?.certainty(at: time) ?? .undatable
           balance.add(item, certainty)
           if certainty == .astride, balance.listed.count < BalanceAtTime.listedCountMax {
             balance.listed.append(item)

@@ -63,6 +63,15 @@ package struct OperationReader {
     try timedOperation(at: sequence).logged
   }
 
+  /// Returns the batch that has an event, and the timestamps of the operations near that event.
+  func stamps(at sequence: EventSequence) throws -> (batch: StampedEvents, operations: [Stamp]) {
+    guard let block = try read(sequence) else { throw LogError.failed }
+    let records: [UInt8] = block.records
+    return (
+      StampedEvents(block.header.context), try StampRun.all(in: records.span.bytes).map(\.first)
+    )
+  }
+
   /// Returns the operation of an event, together with the interval that contains its true time.
   mutating func timedOperation(
     at sequence: EventSequence

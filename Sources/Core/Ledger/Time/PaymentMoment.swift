@@ -6,7 +6,7 @@ package import HybridTime
 /// was measured against cluster time or a time server. Any other payment was made no later than its
 /// batch was closed: if the batch's own timestamp is a proof, the end of that timestamp's interval
 /// is the payment's latest time. There is then no earliest time, because the hybrid time rests on
-/// the same clock as the timestamp.
+/// the same clock as the timestamp. ``TimeModel`` adds what the rest of the log says.
 package struct PaymentMoment: Hashable, Sendable {
   /// What proves ``latest``.
   package enum Proof: String, Sendable {
@@ -14,25 +14,32 @@ package struct PaymentMoment: Hashable, Sendable {
     case stamp
     /// The timestamp with which the leader closed the payment's batch.
     case batchStamp = "batch_stamp"
+    /// The clock of a single node that has no time source.
+    case ownClock = "own_clock"
+    /// The order of the log, which contradicts the payment's timestamp.
+    case logOrder = "log_order"
     /// Neither timestamp is a proof.
     case none
   }
 
   /// Lower limit of the payment's time, in nanoseconds since 1970, or nil if none is proven.
-  package let earliest: Int64?
+  package internal(set) var earliest: Int64?
   /// Upper limit of the payment's time, in nanoseconds since 1970, or nil if none is proven.
-  package let latest: Int64?
+  package internal(set) var latest: Int64?
   /// The source of ``latest``.
-  package let proof: Proof
+  package internal(set) var proof: Proof
   /// The time scale of both limits, or nil if none is proven.
   package let reference: ClockReference?
+  /// The timestamp with which the leader closed the payment's batch.
+  package let batchStamp: Stamp
+
   /// The hybrid time of the payment's batch, in nanoseconds since 1970. Within an era it never goes
   /// back.
-  package let logTime: Int64
+  package var logTime: Int64 { batchStamp.hybrid.wallNanoseconds }
 
   /// Creates the moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
   package init(_ stamp: Stamp, batchStamp: Stamp) {
-    logTime = batchStamp.hybrid.wallNanoseconds
+    self.batchStamp = batchStamp
     if stamp.provesTime {
       earliest = stamp.earliestNanoseconds
       latest = stamp.latestNanoseconds
@@ -49,6 +56,15 @@ package struct PaymentMoment: Hashable, Sendable {
       proof = .none
       reference = nil
     }
+  }
+
+  /// Whether the interval is that of the payment's own timestamp.
+  package var isOwn: Bool { proof == .stamp || proof == .ownClock }
+
+  mutating func limit(to times: ClosedRange<Int64>, by proof: Proof) {
+    earliest = times.lowerBound
+    latest = times.upperBound
+    self.proof = proof
   }
 
   /// Returns whether the payment was made before or after `time`, in nanoseconds since 1970.

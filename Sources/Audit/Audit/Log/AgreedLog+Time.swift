@@ -1,0 +1,97 @@
+import LedgerRecords
+package import Bytes
+package import HybridTime
+package import Ledger
+import PlainText
+package import SegmentLog
+
+extension AgreedLog {
+  /// Returns what the batches from `first` to `limit` prove about the times of their events. It
+  /// reads them once, and does not replay them.
+  package func timeModel(
+    from first: LogIndex = .zero, through limit: LogIndex
+  ) throws(AuditError) -> TimeModel {
+    let steps: [EraStep] = try eraSteps(through: limit)
+    var voters: [NodeID] = []
+    if let index = lastMemberChange(before: limit.next) {
+      voters = try withBatch(index) { _, records in
+        MembershipChange(firstOf: records).map { $0.voters + $0.outgoing } ?? []
+      }
+    }
+    var model = TimeModel(steps: steps)
+    // It counts only if no operation has a time that a source proves.
+    var ownClock: TimeModel? =
+      voters.count == 1 ? TimeModel(loneNode: voters[0], steps: steps) : nil
+    try forEachStampedBatch(from: first, through: limit) { header, stamps in
+      model.take(batch: header.stamp, operations: stamps)
+      if stamps.contains(where: { $0.provesTime || header.stamp.provesTime }) { ownClock = nil }
+      ownClock?.take(batch: header.stamp, operations: stamps)
+    }
+    return ownClock ?? model
+  }
+
+  /// Calls `body` with each batch and the timestamps of its operations. Operations that were sent
+  /// together have one.
+  package func forEachStampedBatch(
+    from first: LogIndex = .zero, through limit: LogIndex, _ body: (BatchHeader, [Stamp]) -> Void
+  ) throws(AuditError) {
+    try forEachBatch(from: first, through: limit) { header, records throws(AuditError) in
+      let runs: [StampRun] = try decoding(header.index) { () throws(DecodeError) in
+        try StampRun.all(in: records)
+      }
+      body(header, runs.map(\.first))
+      return .proceed
+    }
+  }
+
+  /// Returns the steps of the log's time up to a batch. It reads only a few batches.
+  package func eraSteps(through limit: LogIndex) throws(AuditError) -> [EraStep] {
+    guard limit >= base.firstIndex else { return [] }
+    let end: EventSequence = base.place(limit.next)?.firstSequence ?? lastSequence.next
+    guard end > base.firstSequence else { return [] }
+    return try EraStep.all(in: base.firstSequence...EventSequence(end.rawValue - 1)) {
+      sequence throws(AuditError) in
+      try withBatch(base.index(containing: sequence) ?? limit) { header, _ in
+        StampedEvents(header.context)
+      }
+    }
+  }
+}
+
+extension TimeModel {
+  /// What a reader must know about the times in a report that uses this model.
+  package var sentences: [String] {
+    var sentences: [String] = steps.map(\.sentence)
+    if let loneNode {
+      sentences.append(
+        "Node \(loneNode.rawValue) is the only voter and had no time source, so the times are "
+          + "those of its own clock. Their difference from true time is not known.")
+    }
+    if let first = contradictions.first {
+      let times: ClosedRange<Int64> = contradictions.reduce(first.times) { $0.hull($1.times) }
+      let size: Int64 = contradictions.map(\.nanoseconds).max() ?? 0
+      sentences.append(
+        "The order of the log contradicts timestamps between \(ReportText.time(times.lowerBound)) "
+          + "and \(ReportText.time(times.upperBound)), by up to \(ReportText.duration(size)). "
+          + "Those prove nothing.")
+    }
+    return sentences
+  }
+}
+
+extension EraStep {
+  /// The step and its consequence, as two sentences.
+  package var sentence: String {
+    "At \(ReportText.time(stamp.correctedNanoseconds)) a clock step set the log's time back by "
+      + "\(ReportText.duration(nanoseconds)), and began era \(stamp.hybrid.era). The timestamps of "
+      + "events \(events.lowerBound.rawValue) to \(events.upperBound.rawValue) may be that much "
+      + "too late, or more."
+  }
+}
+
+extension ReportText {
+  /// A time with milliseconds, for a sentence.
+  package static func time(_ nanoseconds: Int64) -> String {
+    TimeText.text(nanoseconds: nanoseconds, decimals: 3)
+  }
+}
