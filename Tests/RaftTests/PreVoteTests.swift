@@ -256,6 +256,21 @@ import Testing
     #expect(node.votingState.vote == nodeB)
   }
 
+  @Test func `an election on slow disks is not disturbed by pre-votes`() {
+    var node = RaftNode.test()
+    node.writeTicks = 30
+    node.becomePreCandidate()
+    node.take(.preVoteResponse(term: Term(2), granted: true), from: nodeB)
+    let request = RaftMessage.preVoteRequest(term: Term(3), last: EntryID(1, 1))
+    for answer in [
+      .preVoteResponse(term: Term(2), granted: false),
+      RaftMessage.preVoteResponse(term: Term(3), granted: true),
+    ] {
+      node.takeTicks(30)
+      #expect(node.take(request, from: nodeC).messages(to: nodeC) == [answer])
+    }
+  }
+
   @Test func `a candidate with a slow disk waits longer for its votes`() {
     var node = RaftNode.test()
     node.writeTicks = 30

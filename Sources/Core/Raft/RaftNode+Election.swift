@@ -8,7 +8,7 @@ extension RaftNode {
     term asked: Term, last peerLast: EntryID, from sender: NodeID, into effects: inout [RaftEffect]
   ) {
     let isFree = asked > term || (asked == term && canVote(for: sender))
-    let isGranted = !hearsLeader && isFree && mayLead(peerLast)
+    let isGranted = !hearsLeader && !awaitsSlowElection && isFree && mayLead(peerLast)
     answer(
       .preVoteResponse(term: isGranted ? asked : term, granted: isGranted), to: sender,
       into: &effects)
@@ -16,6 +16,13 @@ extension RaftNode {
       hasYielded = true
       becomeFollower(term: term, leader: nil, into: &effects)
     }
+  }
+
+  /// Whether this node has voted so recently that slow disks may still be storing the votes.
+  /// Another campaign would end that election, and would be ended by the next one in turn.
+  private var awaitsSlowElection: Bool {
+    votingState.vote != nil && leader == nil && role != .preCandidate && timer.isExtended
+      && timer.ticks < 2 * writeTicks
   }
 
   /// Whether this node ends its own pre-vote, because it has granted that of a node with a newer

@@ -97,6 +97,9 @@ struct ElectionTimer: Sendable {
     limit = Int.random(in: limits, using: &generator)
   }
 
+  /// Whether the limit is longer than a usual one.
+  var isExtended: Bool { limit > limits.upperBound }
+
   /// Counts a tick. Returns true when the limit is reached.
   mutating func tick() -> Bool {
     ticks += 1

@@ -60,9 +60,10 @@ extension Replica {
     let others: LogIndex = due > state.last.index ? appliedByOthers : .zero
     stalls.ledger.tick(tick, reached: state.last.index, due: due, others: others)
     raft.writeTicks = min(stalls.disk.usualTicks, stalls.patienceTicks)
-    // If no other node is elected, this one may have the only log that can win.
+    // If no other node is elected, this one may have the only log that can win. It cannot campaign
+    // without its disk, which gets no new work meanwhile and stops lagging as soon as it responds.
     let isNeeded: Bool = leaderlessSince.map { tick - $0 >= stalls.patienceTicks * 2 } ?? false
-    raft.isWithdrawn = isFenced || stalls.laggingPart != nil && !isNeeded
+    raft.isWithdrawn = isFenced || stalls.disk.isLagging || stalls.ledger.isLagging && !isNeeded
     if isLedgerStalled { resubmitUnasked(into: &effects) }
     if let part = stalls.laggingPart, raft.role == .leader {
       resign(because: part, into: &effects)

@@ -62,6 +62,12 @@ extension World {
 
   private func stall(_ victim: SimulatedHost, by breakage: Breakage, among voters: [SimulatedHost])
   {
+    // The other disks may be slow too, so that an election takes longer than its timeout.
+    if breakage == .hungDisk, faultRandom.chance(300) {
+      let delay: Int64 = faultRandom.span(50 * Span.millisecond...300 * Span.millisecond)
+      for host in voters { host.diskDelay = delay }
+      for _ in 0..<15 { pay(at: victim) }
+    }
     if breakage == .crawlingDisk {
       victim.diskDelay = faultRandom.span(3 * Span.second...8 * Span.second)
     } else {
