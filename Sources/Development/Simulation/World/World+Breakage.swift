@@ -62,9 +62,14 @@ extension World {
 
   private func stall(_ victim: SimulatedHost, by breakage: Breakage, among voters: [SimulatedHost])
   {
-    // The other disks may be slow too, so that an election takes longer than its timeout.
-    if breakage == .hungDisk, faultRandom.chance(300) {
-      let delay: Int64 = faultRandom.span(50 * Span.millisecond...300 * Span.millisecond)
+    // The other disks may be slow too, so that an election takes longer than its timeout. With tiny
+    // batches or windows, such disks could not keep up with the payments.
+    let hasCapacity: Bool = voters.allSatisfy {
+      $0.options.batchEventsMax >= 64 && $0.options.inFlightMessagesMax >= 8
+        && $0.options.answerTicksMax >= 300
+    }
+    if breakage == .hungDisk, hasCapacity {
+      let delay: Int64 = faultRandom.span(50 * Span.millisecond...200 * Span.millisecond)
       for host in voters { host.diskDelay = delay }
       for _ in 0..<15 { pay(at: victim) }
     }
