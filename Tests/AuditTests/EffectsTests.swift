@@ -94,7 +94,7 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
 }
 
 @Suite struct EffectsTests {
-  @Test func `effects in a period start from the true ledger, and count only its operations`()
+  @Test func `the effects in a period are those of the whole report on its operations`()
     throws
   {
     var script = Script()
@@ -122,10 +122,13 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
     #expect(report.paymentCount == 7 && part.comparedCount == 7)
     let own = whole.operations.affected.filter { $0.id.text.hasSuffix("2") }
     #expect(!own.isEmpty && "\(part.operations.affected)" == "\(own)")
-    // In the whole report, the lost refund of the first round also changes the balance of x.
-    let payments = whole.affected.filter { $0.id.hasSuffix("2") && $0.id != "late2" }
-    #expect(payments.count == 3 && "\(part.affected)" == "\(payments)")
-    #expect(part.operations.expiryCounts == (1, 1) && part.doses[0].effects.changedCount == 0)
+    // The lost refund of the first round also changes the balance of x in the period.
+    let payments = whole.affected.filter { $0.id.hasSuffix("2") }
+    #expect(payments.count == 4 && "\(part.affected)" == "\(payments)")
+    #expect(part.operations.expiryCounts == (2, 2) && part.doses[0].effects.changedCount == 0)
+    // The payment that its refund overtakes lies before this period.
+    let narrow = try #require(try script.report("node2=+250ms", during: 20_650..<20_750).effects)
+    #expect(narrow.operations.affected.map(\.id.text) == ["r2"])
     #expect(part.doses[0].effects.finalBalanceCount == 0)
     #expect(try script.report("node1=+1s", during: 0..<40_000).paymentCount == 28)
   }

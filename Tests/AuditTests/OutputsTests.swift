@@ -216,7 +216,8 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let log = try openLog(cluster.all)
     let lacking = try check(page, ["skew"]) { try log.skew(options).write(.json, to: $0) }
     let rare = ["sync_log[].correction_step_ns", "sync_log[].jump_ns", "provenance.made_at"]
-    #expect(Set(lacking.filter { !$0.hasPrefix("witness_clocks") }) == Set(rare))
+    let elsewhere = ["witness_clocks", "episodes[].amounts[]."]
+    #expect(Set(lacking.filter { !elsewhere.contains(where: $0.hasPrefix) }) == Set(rare))
   }
 
   @Test func `every field of the outputs by line is in the schema, and no other`() throws {

@@ -124,6 +124,51 @@ import Testing
     }
   }
 
+  private func skew(_ log: TrueLog, during period: Range<Int64>? = nil) throws -> SkewReport {
+    var options = SkewOptions()
+    (options.tolerance, options.period) = (ClockTolerance.profiles[2], period)
+    return try openLog(log.cluster.all).skew(options)
+  }
+
+  @Test(arguments: Incident.allCases)
+  func `no tolerance is proven for a wrong timestamp`(incident: Incident) throws {
+    let report = try skew(try log(incident, seed: 4))
+    #expect(report.verdict.isViolation && !report.summary[0].hasPrefix("All"))
+    guard incident == .aheadAndStepped else { return }
+    #expect(report.allPairs.reversed == 0 && report.summary[1].contains("began era 1"))
+  }
+
+  @Test func `a period that the log does not cover passes no check`() throws {
+    let log = try log(nil, seed: 4)
+    let (start, end) = (TestCluster.start, log.now)
+    #expect(try skew(log, during: start - 1..<end - Self.second).summary[0].hasPrefix("All"))
+    for period in [start..<end + Self.second, end + Self.second..<Int64.max, 0..<start] {
+      let report = try skew(log, during: period)
+      #expect(!report.coversPeriod && !report.summary[0].hasPrefix("All"))
+    }
+  }
+
+  @Test func `each episode of a wrong clock has its own times, direction and size`() throws {
+    var log = TrueLog(seed: 5)
+    for node in 0..<3 { (log.clocks[node].offset, log.clocks[node].drift) = (0, 0) }
+    var starts: [Int64] = []
+    for offset in [0, Self.second / 2, 0, -120 * Self.second, -60 * Self.second, 0] {
+      starts.append(log.now)
+      log.clocks[1].offset = offset
+      try log.pay(count: 30)
+    }
+    try log.cluster.write(1, log.cluster.batches, seals: false)
+    let episodes = try skew(log).episodes
+    #expect(episodes.map(\.isFast) == [true, false, false])
+    #expect(episodes.map { $0.errors.lowerBound / 1_000_000 } == [499, 119_999, 59_999])
+    for (episode, phase) in zip(episodes, [1, 3, 4]) {
+      #expect(episode.node == NodeID(2) && episode.cost?.changedCount == 0)
+      #expect(
+        episode.times.lowerBound > starts[phase]
+          && episode.times.upperBound < starts[phase + 1] + 1_000_000)
+    }
+  }
+
   @Test(arguments: [1, 2, 3] as [UInt64])
   func `an ordinary log loses no certainty`(seed: UInt64) throws {
     let log = try log(nil, seed: seed)

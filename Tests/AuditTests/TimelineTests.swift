@@ -411,7 +411,8 @@ extension TestCluster {
   let summary = try sequences(cluster) { _ in }.summary
   #expect(summary.lateCount == 2 && summary.reorderedCount == 6)
   let lines = try openLog(cluster.all).skew(SkewOptions()).summary.joined()
-  #expect(lines.contains("orders 6 of 8") && !lines.contains("That is normal"))
+  #expect(lines.contains("6 of 8") && !lines.contains("That is normal"))
+  #expect(lines.contains("The order of the log contradicts"))
 }
 
 @Test(arguments: 0..<5 as Range<UInt64>)

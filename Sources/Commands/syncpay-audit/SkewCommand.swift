@@ -168,7 +168,9 @@ struct SkewCommand: ParsableCommand {
     switch failOn {
     case .violation? where report.verdict.isViolation:
       throw ExitCode(AuditStatus.boundContradicted)
-    case .violation? where !report.unreadJournals.isEmpty || !report.unusedCheckpoints.isEmpty:
+    case .violation?
+    where !report.unreadJournals.isEmpty || !report.unusedCheckpoints.isEmpty
+      || !report.coversPeriod:
       // A violation may be in the part that was not read.
       throw ExitCode(AuditStatus.unreadable)
     case .violation?, nil: break

@@ -67,15 +67,23 @@ extension TimeModel {
         "Node \(loneNode.rawValue) is the only voter and had no time source, so the times are "
           + "those of its own clock. Their difference from true time is not known.")
     }
-    if let first = contradictions.first {
-      let times: ClosedRange<Int64> = contradictions.reduce(first.times) { $0.hull($1.times) }
-      let size: Int64 = contradictions.map(\.nanoseconds).max() ?? 0
-      sentences.append(
-        "The order of the log contradicts timestamps between \(ReportText.time(times.lowerBound)) "
-          + "and \(ReportText.time(times.upperBound)), by up to \(ReportText.duration(size)). "
-          + "Those prove nothing.")
-    }
-    return sentences
+    return sentences + contradictions.sentences
+  }
+}
+
+extension [TimeModel.Contradiction] {
+  /// One sentence about all of them; none if there are none.
+  package var sentences: [String] {
+    guard let first else { return [] }
+    let times: ClosedRange<Int64> = reduce(first.times) { $0.hull($1.times) }
+    let size: Int64 = map(\.nanoseconds).max() ?? 0
+    let whose: String =
+      allSatisfy { $0.node == first.node } ? first.node.map { " of node \($0.rawValue)" } ?? "" : ""
+    return [
+      "The order of the log contradicts timestamps\(whose) between "
+        + "\(ReportText.time(times.lowerBound)) and \(ReportText.time(times.upperBound)), by up to "
+        + "\(ReportText.duration(size))."
+    ]
   }
 }
 

@@ -6,7 +6,7 @@ import Synchronization
 package struct BatchPlace: Hashable, Sendable {
   package let hash: Digest256
   package let term: Term
-  let firstSequence: EventSequence
+  package let firstSequence: EventSequence
   /// Index into ``LogSurvey/segments``.
   let segment: Int
   /// Byte offset of the batch header in the file.

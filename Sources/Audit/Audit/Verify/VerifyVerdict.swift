@@ -128,7 +128,9 @@ extension VerifyReport {
   /// The verdict as a sentence that says what was checked and what was not.
   package var sentence: String {
     let agreement = nodes.count - twins.count > 1 ? ", and all nodes agree" : ""
-    let ends = lags.map { "; \($0)" }.joined()
+    let isPartial: Bool = since != nil && nodes.contains { $0.log?.ledgerDigest == nil }
+    let unchecked: [String] = isPartial ? ["no ledger was rebuilt, because of --since"] : []
+    let ends = (lags + unchecked).map { "; \($0)" }.joined()
     switch verdict {
     case .fault: return "Not intact: \(findings)\(ends)."
     case .cut: return "Cut: \(findings)\(ends)."

@@ -16,7 +16,7 @@ extension MoneyEffects {
 }
 
 extension [Currency: MoneyEffects] {
-  fileprivate var json: [JSONMembers] {
+  var json: [JSONMembers] {
     sorted { $0.key < $1.key }.map { currency, sums in
       ["currency": currency.code]
         + JSONMembers(
@@ -25,7 +25,7 @@ extension [Currency: MoneyEffects] {
   }
 
   /// The sums as text, such as `10.00 USD not moved, 5.00 EUR also reserved`.
-  fileprivate var text: String {
+  var text: String {
     sorted { $0.key < $1.key }.flatMap { currency, sums in
       sums.parts.filter { $0.minorUnits != 0 }.map {
         "\(Amount.text(minorUnits: $0.minorUnits, currency: currency)) \(currency.code) \($0.title)"

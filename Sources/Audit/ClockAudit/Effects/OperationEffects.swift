@@ -85,7 +85,7 @@ extension Reordering {
     )
   }
 
-  fileprivate func change(of index: Int) -> ChangedOperation.Change? {
+  func change(of index: Int) -> ChangedOperation.Change? {
     let (code, position) = (log.all[index].code, counterpart(index))
     guard code != .duplicate, code != .idReused || position == positions[index] else { return nil }
     guard (code == .applied) == (other.all[position].code == .applied) else {
@@ -96,7 +96,7 @@ extension Reordering {
     return dates.log == dates.other ? nil : .date
   }
 
-  fileprivate func addMoney(of index: Int, to money: inout [Currency: MoneyEffects]) {
+  func addMoney(of index: Int, to money: inout [Currency: MoneyEffects]) {
     struct Flow: Hashable {
       let sender: Int32, receiver: Int32
       let isHold: Bool

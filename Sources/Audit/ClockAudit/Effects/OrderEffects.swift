@@ -1,8 +1,5 @@
 package import LedgerRecords
-import Audit
 package import Bytes
-import Ledger
-import SegmentLog
 
 /// A plain payment that has another result in another order.
 package struct AffectedByOrder: Sendable {
@@ -29,7 +26,7 @@ package struct OrderEffects: Sendable {
   let operations: OperationEffects
   /// The effects at each fraction of the simulated clock errors, in thousandths. It is empty
   /// without `--what-if`.
-  fileprivate(set) var doses: [(permille: Int, effects: OperationEffects)] = []
+  var doses: [(permille: Int, effects: OperationEffects)] = []
   /// The number of plain payments with another position in that order.
   package private(set) var movedCount = 0
   /// The number of plain payments that are accepted in only one of the two orders.
@@ -40,7 +37,7 @@ package struct OrderEffects: Sendable {
   /// that differ only in a balance.
   package private(set) var affected: [AffectedByOrder] = []
   /// The last event that was compared if later ones did not fit into memory; otherwise nil.
-  package fileprivate(set) var stoppedAfter: EventSequence?
+  package internal(set) var stoppedAfter: EventSequence?
   /// The number of operations that were compared.
   let comparedCount: Int
   /// The number of operations outside the period that lie among these in the log and have moved.
@@ -49,7 +46,7 @@ package struct OrderEffects: Sendable {
   /// The number of accounts with another final balance.
   package var finalBalanceCount: Int { operations.finalBalanceCount }
 
-  fileprivate init(_ both: Reordering, order: TimelineOrder, listed: Int) {
+  init(_ both: Reordering, order: TimelineOrder, listed: Int) {
     (self.order, comparedCount) = (
       order, both.positions.indices.count(where: both.operations.isCounted)
     )
@@ -79,65 +76,5 @@ package struct OrderEffects: Sendable {
         senderBalances: (one.balances.sender, two.balances.sender),
         receiverBalances: (one.balances.receiver, two.balances.receiver))
     }
-  }
-}
-
-extension AgreedLog {
-  /// Applies the log's operations in the order of another time, and compares the results with the
-  /// log's. It takes as many of the scope's batches as fit into the options' memory. `start` is the
-  /// time from which a supposed clock drifts.
-  func effects(
-    _ options: SkewOptions, in scope: SkewScope, start: Int64
-  ) throws(AuditError) -> OrderEffects? {
-    guard let order = options.effectsOf else { return nil }
-    var operations: RecordedOperations = RecordedOperations()
-    var log: ReplayResults = ReplayResults()
-    var stoppedAfter: EventSequence?
-    operations.period = scope.period
-    _ = try replay(through: scope.last, isPartial: true, listing: .all) {
-      header, records, outcomes, ledger in
-      guard header.index >= scope.first else {
-        log.skip(records, outcomes, ledger)
-        if header.index.next == scope.first {
-          operations.begin(after: ledger)
-          log.begin(after: ledger)
-        }
-        return .proceed
-      }
-      // Reserve memory for the results of two replays, the order, and the second replay's ledger.
-      let byteCount: Int =
-        operations.byteCount + 220 * operations.count + 100 * log.postingCount
-        + 400 * log.accounts.keys.count
-      guard byteCount <= options.heldByteCountMax || header.count == 0 else {
-        stoppedAfter = EventSequence(header.firstSequence.rawValue - 1)
-        return .stop
-      }
-      operations.append(header, records, ledger)
-      log.append(records, outcomes, ledger)
-      return .proceed
-    }
-    let errors: [Int64] = operations.errors(of: options.whatIf, start: start, seed: options.seed)
-    let isFromStart: Bool = operations.before == .zero
-    func opening(_ history: ((any TransactionHistory)?) -> any TransactionHistory)
-      throws(AuditError) -> LedgerState
-    {
-      guard isFromStart else { return try ledger(after: scope.first.previous) { history($0) } }
-      var empty: LedgerState = LedgerState(seed: files.hashSeed)
-      empty.readOriginals(from: history(nil))
-      return empty
-    }
-    func reordered(_ permille: Int) throws(AuditError) -> Reordering {
-      try Reordering(operations, log, by: order, from: opening) {
-        Int128(errors[$0]) * Int128(permille) / 1000
-      }
-    }
-    var effects = OrderEffects(try reordered(1000), order: order, listed: options.affectedLimit)
-    effects.stoppedAfter = stoppedAfter
-    for permille in options.whatIf.isEmpty ? [] : WhatIfReport.doses {
-      let dose: OperationEffects =
-        permille == 1000 ? effects.operations : OperationEffects(try reordered(permille), listed: 0)
-      effects.doses.append((permille, dose))
-    }
-    return effects
   }
 }

@@ -1,6 +1,7 @@
 import Audit
 import Bytes
 import HybridTime
+import Ledger
 
 /// What one node's stamps say about its clock.
 struct NodeClock: Sendable {
@@ -23,8 +24,8 @@ struct NodeClock: Sendable {
   /// The least certain error of the system clock, nanoseconds; 0 if none is certain. And the time
   /// that it was compared with.
   let systemClockError: (excess: Int64, reference: UInt8)
-  /// The corrected times of the first and the last stamp that prove such an error.
-  let wrongTimes: ClosedRange<Int64>?
+  /// When stamps prove such an error.
+  let episodes: [ClockEpisode]
   let syncLog: SyncLog
   /// Nil if no tolerance was given.
   let tolerance: ToleranceReport?
@@ -44,7 +45,7 @@ struct NodeClockPass: Sendable {
   private let narrowing: BoundNarrowing
   private var narrowed: SpilledArray<Int64>
   private var syncLog: SyncLog
-  private var wrongTimes: ClosedRange<Int64>?
+  private var episodes = EpisodeFinder()
   private var tolerance: ToleranceReport?
   private var shown: [(sample: SkewSample, narrowed: Int64)] = []
   private var previous: (sample: SkewSample, narrowed: Int64)?
@@ -181,10 +182,7 @@ struct NodeClockPass: Sendable {
     guard sample.isComparable else { return }
     isComparable = true
     let excess: Int64 = sample.provenError
-    if excess > 0 {
-      let known: ClosedRange<Int64> = wrongTimes ?? sample.corrected...sample.corrected
-      wrongTimes = min(known.lowerBound, sample.corrected)...max(known.upperBound, sample.corrected)
-    }
+    episodes.take(sample)
     if excess > systemClockError.excess { systemClockError = (excess, sample.reference) }
   }
 
@@ -194,7 +192,9 @@ struct NodeClockPass: Sendable {
     defer { previous = point }
     guard let previous, let last = shown.last else { return shown.append(point) }
     let (from, to) = (previous.sample.corrected, point.sample.corrected)
-    if from < to, to &- from > Outage.silenceNanosecondsMin, silences.count < Outage.countMax {
+    // A step moves only one of the two clocks.
+    let elapsed: Int64 = min(to.minus(from), point.sample.raw.minus(previous.sample.raw))
+    if elapsed > Outage.silenceNanosecondsMin, silences.count < Outage.countMax {
       silences.append(from...to)
     }
     let pixel: Int64 = ((starts.last ?? 0) &- starts[0]) / Int64(Self.shownCountMax / 2)
@@ -224,7 +224,7 @@ struct NodeClockPass: Sendable {
       skew: skew, stamps: stamps, narrowed: narrowed, shown: shown, silences: silences,
       isNarrowed: isNarrowed,
       isComparable: isComparable, paymentCount: paymentCount, systemClockError: systemClockError,
-      wrongTimes: wrongTimes,
+      episodes: episodes.episodes,
       syncLog: syncLog, tolerance: tolerance)
   }
 }

@@ -107,7 +107,7 @@ struct PairSweep {
       try one.forEachPayment { payment throws(AuditError) in
         let count = known[number]?.count(before: payment) ?? 0
         if count > 0 { messageCount += UInt64(count - own.count(before: count)) }
-        guard payment.isComparable else { return }
+        guard payment.provesOrder else { return }
         let moment = payment.moment
         try begins.add(IntervalEnd(payment, moment.earliest, known: count, node: number))
         try ends.add(IntervalEnd(payment, moment.latest, known: count, node: number))

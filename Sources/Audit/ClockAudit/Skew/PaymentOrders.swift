@@ -79,7 +79,7 @@ struct PaymentOrders: Sendable {
   /// Number of payments that would be in another order than by corrected time, if the system clocks
   /// that are proven wrong had not been corrected.
   func wronglyMovedCount() throws(AuditError) -> Int {
-    guard clocks.contains(where: { $0.wrongTimes != nil }) else { return 0 }
+    guard clocks.contains(where: { !$0.episodes.isEmpty }) else { return 0 }
     return try compareWithCorrected { $0.provenError > 0 ? $0.raw : $0.corrected }.affectedCount
   }
 

@@ -30,7 +30,8 @@ extension SkewReport: Report {
     let asked: JSONMembers = effects.map { ["effects_of_order": $0] } ?? [:]
     let last: JSONMembers = [
       "affected": plain.affected, "operations": operationsJSON, "summary": summary,
-      "moved_by_wrong_clocks": wronglyMovedCount, "provenance": provenance,
+      "moved_by_wrong_clocks": wronglyMovedCount, "episodes": episodes,
+      "covers_period": coversPeriod, "provenance": provenance,
     ]
     return found + plain.orderJSON + narrowed + clocks + plain.countsJSON(.payment) + asked + last
   }

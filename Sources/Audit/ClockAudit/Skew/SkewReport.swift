@@ -38,6 +38,15 @@ package struct SkewReport: Sendable {
   package let paymentCount: Int
   /// The corrected times of the events that count; nil for the whole log.
   let period: Range<Int64>?
+  /// See ``SkewScope/uncovered``.
+  let uncovered: (first: Int64, last: Int64)?
+  /// The steps that concern the report, and the timestamps that the order of the log contradicts.
+  let steps: [EraStep]
+  let contradictions: [TimeModel.Contradiction]
+  /// See ``StampReader/discreditedCount``.
+  let discreditedCount: Int
+  /// When system clocks were certainly wrong, in order of time.
+  let episodes: [ClockEpisode]
   /// Numbers of events by outcome, in the ledger rebuilt from the log. Nil for a period, whose
   /// report reads no earlier segment.
   package let outcomes: LedgerCounts?
@@ -109,6 +118,9 @@ package struct SkewReport: Sendable {
   /// The report on plain payments alone. It needs ``SkewOptions/measuresPlainPayments``.
   var plainPayments: SkewReport { secondPass.first ?? self }
 
+  /// Whether the log covers the whole period. Otherwise a violation may be in the missing part.
+  package var coversPeriod: Bool { uncovered == nil }
+
   /// What the text calls the counted events.
   var subject: SkewSubject { otherOperationCount > 0 ? .operation : .payment }
 }
@@ -137,7 +149,7 @@ extension AgreedLog {
       subject, during: scope.period,
       CausalityPass(
         journals, partStarts: starts, listed: options.affectedLimit, voters: scope.voters),
-      in: files)
+      steps: try eraSteps(through: limit), in: files)
     let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
     var outside: WitnessClocks = try witnessClocks(options)
     let outcomes: LedgerCounts? = try read(subject, in: scope, besides: heldByteCount) {
@@ -162,16 +174,15 @@ extension AgreedLog {
       return try KnownPayments(journal, first: scope.first, batchCounts: stamps.paymentCounts)
     }
     let found = try OrderFindings(stamps, payments, applied, options.affectedLimit, in: files)
-    let tolerance = options.tolerance.map { tolerance in
-      clocks.reduce(into: ToleranceReport(tolerance)) { report, clock in
-        if let own = clock.tolerance { report.add(own) }
-      }
-    }
     let start: Int64 = stamps.times?.lowerBound ?? 0
+    let movedCount: Int = try payments.wronglyMovedCount()
     return SkewReport(
       nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, period: scope.period,
+      uncovered: scope.uncovered, steps: reader.model.steps.filter { touches($0, scope) },
+      contradictions: reader.model.contradictions, discreditedCount: reader.discreditedCount,
+      episodes: subject == .operation ? try episodes(of: clocks, movedCount, options, scope) : [],
       outcomes: outcomes,
-      wronglyMovedCount: try payments.wronglyMovedCount(), otherOperationCount: reader.otherCount,
+      wronglyMovedCount: movedCount, otherOperationCount: reader.otherCount,
       rawAgainstLog: found.raw.disorder, correctedAgainstLog: found.corrected.disorder,
       hybridAgainstLog: found.hybrid.disorder, rawAgainstCorrected: found.rawAgainstCorrected,
       pairs: stamps.pairs, allPairs: found.pairs, causality: causality.finish(),
@@ -181,7 +192,7 @@ extension AgreedLog {
       unusedCheckpoints: options.checkpointPaths.filter { !outside.usedPaths.contains($0) },
       provenance: provenance(through: limit),
       contradictedAnswers: contradictions(known.mapValues(\.moments), in: scope),
-      tolerance: tolerance,
+      tolerance: options.tolerance.map { ToleranceReport($0, of: clocks) },
       whatIf: options.whatIf.isEmpty
         ? nil : try WhatIfReport(options.whatIf, payments, start: start, seed: options.seed),
       effects: subject == .operation ? try effects(options, in: scope, start: start) : nil,
@@ -193,6 +204,23 @@ extension AgreedLog {
       },
       overlaps: found.overlaps, densest: found.densest,
       affected: try self.payments(found.affected, stamps.paymentCounts, subject, scope))
+  }
+
+  /// Whether a step, or an event that it discredits, lies among the batches of the scope.
+  private func touches(_ step: EraStep, _ scope: SkewScope) -> Bool {
+    guard scope.first <= scope.last, let first = base.place(scope.first) else { return false }
+    let end: EventSequence = base.place(scope.last.next)?.firstSequence ?? lastSequence.next
+    return step.events.lowerBound < end && step.events.upperBound.next >= first.firstSequence
+  }
+
+  private func episodes(
+    of clocks: [NodeClock], _ movedCount: Int, _ options: SkewOptions, _ scope: SkewScope
+  ) throws(AuditError) -> [ClockEpisode] {
+    var episodes: [ClockEpisode] = clocks.flatMap(\.episodes).sorted {
+      ($0.times.lowerBound, $0.node) < ($1.times.lowerBound, $1.node)
+    }
+    try addCosts(to: &episodes, movedCount: movedCount, options, in: scope)
+    return episodes
   }
 
   /// Reads the batches of the report, and returns the outcomes of payments. Only the report on all

@@ -51,6 +51,8 @@ struct SkewSample: BitwiseCopyable, Comparable, Sendable {
   var hybrid: Int64
   var hybridLogical: UInt32
   var isPayment: Bool
+  /// Whether a later step of the log's time has shown that its clock may have been ahead.
+  var isDiscredited: Bool = false
 
   /// `hybrid`: its position in the order of hybrid time; by default its wall time.
   init(
@@ -87,6 +89,8 @@ struct SkewSample: BitwiseCopyable, Comparable, Sendable {
   var isExternal: Bool { reference == ClockReference.external.rawValue }
   /// Whether its interval may be compared with others of the same reference.
   var isComparable: Bool { moment.isComparable }
+  /// Whether its interval proves when it was made.
+  var provesOrder: Bool { isComparable && !isDiscredited }
   /// By how much the system clock was certainly wrong, nanoseconds; not positive if that is open.
   var provenError: Int64 { isComparable ? Int64(clamping: correction.magnitude) &- bound : 0 }
   var isDisciplined: Bool { status != ClockStatus.unsynchronized.rawValue }

@@ -1,6 +1,7 @@
 import LedgerRecords
 import Audit
 import Bytes
+import HybridTime
 import SegmentLog
 
 /// The part of a log that a skew report covers.
@@ -14,6 +15,11 @@ struct SkewScope: Sendable {
   /// The first and the last batch that may have such events. `last` is zero if there is none.
   let first: LogIndex
   let last: LogIndex
+  /// The last batch that the report may read.
+  let limit: LogIndex
+  /// The corrected times of the log's first and last batch, if the period reaches beyond its end or
+  /// lies wholly before it.
+  var uncovered: (first: Int64, last: Int64)?
   /// The voters before the first batch.
   var voters: [NodeID] = []
   /// The analysed period is split into equal intervals, and these are their starts in corrected
@@ -41,7 +47,15 @@ extension AgreedLog {
       let found: ClosedRange<LogIndex>? = batches(during: period, through: limit)
       (first, last) = (found?.lowerBound ?? first, found?.upperBound ?? .zero)
     }
-    var scope: SkewScope = SkewScope(period: options.period, first: first, last: last)
+    var scope: SkewScope = SkewScope(period: options.period, first: first, last: last, limit: limit)
+    if let period = options.period, limit >= base.firstIndex {
+      let begin: Int64 = try withBatch(base.firstIndex) { header, _ in header.correctedMin }
+      let end: Int64 = try withBatch(limit) { header, _ in header.stamp.correctedNanoseconds }
+      let needed: Int64 = period.upperBound == .max ? period.lowerBound : period.upperBound - 1
+      if needed > end || period.upperBound <= begin && last == .zero {
+        scope.uncovered = (begin, end)
+      }
+    }
     guard last >= first else { return scope }
     if let index = lastMemberChange(before: first) {
       scope.voters = try withBatch(index) { _, records in

@@ -55,7 +55,7 @@ extension SkewReport {
 
   private var tone: ReportSection.Tone {
     if verdict.isViolation || !verdict.clocks.isEmpty { return .wrong }
-    return verdict.isNothingChecked ? .unknown : .good
+    return verdict.isNothingChecked || !coversPeriod ? .unknown : .good
   }
 
   private var leadSection: ReportSection {
@@ -80,11 +80,12 @@ extension SkewReport {
       [
         ("node", .right), ("stamps", .right), ("offset min", .right), ("median", .right),
         ("max", .right), ("drift ppm", .right), ("bound min", .right), ("median", .right),
-        ("max", .right), ("epochs", .right), ("status", .left),
+        ("max", .right), ("epochs", .right), ("status", .left), ("drift ± ppm", .right),
       ],
       names: [
         "node", "stamps", "offset min (ns)", "offset median (ns)", "offset max (ns)", "drift ppm",
         "bound min (ns)", "bound median (ns)", "bound max (ns)", "epochs", "status",
+        "drift bound ppm",
       ],
       nodes.map { node in
         [
@@ -99,6 +100,7 @@ extension SkewReport {
             ClockStatus.allCases.compactMap { status in
               node.statuses[status].map { "\(status.name) \(ReportText.grouped($0))" }
             }.joined(separator: ", ")),
+          node.driftBoundPartsPerBillion.map { .decimal(Int128($0), decimals: 3) } ?? .absent,
         ]
       })
   }

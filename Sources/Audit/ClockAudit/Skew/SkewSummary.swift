@@ -1,6 +1,7 @@
 import Audit
 import Bytes
 import HybridTime
+import Ledger
 import PlainText
 package import Reports
 
@@ -35,26 +36,23 @@ extension SkewReport {
       verdict.clocks.filter(\.reason.contradictsBound),
       verdict.clocks.filter { !$0.reason.contradictsBound }
     )
-    let described: [String] = (violated + wrong).map { found in
-      guard found.reason == .systemClock,
-        let times = clocks.first(where: { $0.node == found.nodes[0] })?.wrongTimes
-      else { return found.sentence }
-      return found.sentence + " It was wrong from \(Self.text(times.lowerBound)) to"
-        + " \(Self.text(times.upperBound))."
+    let described: [String] = (violated + wrong).flatMap { found -> [String] in
+      guard found.reason == .systemClock else { return [found.sentence] }
+      return episodes.filter { $0.node == found.nodes[0] }.map(\.sentence)
     }
-    let steps: [String] = steps
+    let jumps: [String] = jumps
     let general: [String] = verdict.boundSentences.filter {
-      steps.isEmpty || $0 != SkewVerdict.noWrongClock
+      jumps.isEmpty && steps.isEmpty || $0 != SkewVerdict.noWrongClock
     }
     let lines: [String] =
       verdict.isContradicted
       ? general + verdict.witnessSentences + described
       : described + general + verdict.witnessSentences
-    return (lines + steps + verdict.notChecked).map { "Clocks: \($0)" }
+    return (verdict.logSentences + lines + jumps + verdict.notChecked).map { "Clocks: \($0)" }
   }
 
   /// One sentence for each clock step that can be attributed to a specific clock.
-  private var steps: [String] {
+  private var jumps: [String] {
     syncLog.events.compactMap { event in
       let found: (clock: String, size: Int64)? =
         switch event.kind {
@@ -64,7 +62,7 @@ extension SkewReport {
         }
       return found.map {
         "Node \(event.node.rawValue)'s \($0.clock) by \(ReportText.duration($0.size, signed: true))"
-          + " at \(Self.text(event.time))."
+          + " at \(ReportText.time(event.time))."
       }
     }
   }
@@ -77,7 +75,7 @@ extension SkewReport {
       if case .correction(let size) = event.kind { size < 0 } else { false }
     }
     return correctedAgainstLog.affectedCount > 0
-      && (hasStepped
+      && (hasStepped || !steps.isEmpty
         || Int128(correctedAgainstLog.regressionMax) > 60_000_000_000 + 2 * Int128(bound))
   }
 
@@ -87,16 +85,28 @@ extension SkewReport {
       lines.append(
         "\(subject.title): Without the correction, the wrong clocks would have put"
           + " \(ReportText.grouped(wronglyMovedCount)) in another order."
-          + (effects == nil ? " Add --effects raw to see what that would have cost." : ""))
+          + (effects == nil ? " Add --effects raw to list the results that would differ." : ""))
     }
-    if let effects { lines.append(effects.sentence(whatIf)) }
+    if let effects {
+      lines.append(effects.sentence(whatIf))
+    } else if let whatIf {
+      lines.append(
+        "What if: With \(whatIf.clocksText), \(ReportText.grouped(whatIf.asked.affectedCount)) of "
+          + "\(countText) would be in another order. Add --effects corrected to see the cost.")
+    }
     if let period {
       lines.append(
         "Period: Only events"
-          + (period.lowerBound == .min ? "" : " from \(Self.text(period.lowerBound))")
+          + (period.lowerBound == .min ? "" : " from \(ReportText.time(period.lowerBound))")
           + (period.lowerBound == .min || period.upperBound == .max ? "" : " and")
-          + (period.upperBound == .max ? "" : " before \(Self.text(period.upperBound))") + " count."
+          + (period.upperBound == .max ? "" : " before \(ReportText.time(period.upperBound))")
+          + " count."
           + outsideSentence)
+    }
+    if let uncovered {
+      lines.append(
+        "Period: Not covered. The log begins at \(ReportText.time(uncovered.first)), and ends at "
+          + "\(ReportText.time(uncovered.last)).")
     }
     return lines
   }
@@ -110,7 +120,11 @@ extension SkewReport {
   }
 
   private var orderLine: String {
-    guard paymentCount > 0 else { return "The \(period == nil ? "log" : "period") contains none." }
+    guard paymentCount > 0 else {
+      return coversPeriod
+        ? "The \(period == nil ? "log" : "period") contains none."
+        : "The log has none in the period."
+    }
     guard !verdict.isContradicted else { return verdict.orderSentence }
     let count: Int = correctedAgainstLog.affectedCount
     guard !isBeyondConcurrency else {
@@ -126,10 +140,6 @@ extension SkewReport {
     let isKnown: Bool = wronglyMovedCount == 0 && clocks.allSatisfy(\.isComparable)
     return normal
       + (isKnown ? " None of them was reordered by a clock that is known to be wrong." : "")
-  }
-
-  private static func text(_ time: Int64) -> String {
-    TimeText.text(nanoseconds: time, decimals: 3)
   }
 
   /// The report without its tables, for a terminal.

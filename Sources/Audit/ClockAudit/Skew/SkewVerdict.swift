@@ -59,6 +59,12 @@ package struct SkewVerdict: Hashable, Sendable {
   let witnessSentences: [String]
   /// Whether a stamp is certainly later than a cosignature that covers it.
   let isAfterCosignature: Bool
+  /// Whether the order of the log, or a step of its time, contradicts a timestamp.
+  let isAgainstLog: Bool
+  /// What the steps and the order of the log say against timestamps.
+  let logSentences: [String]
+  /// Whether the log ends before the period does, or begins after it.
+  let missesPeriod: Bool
   /// See ``OrderEffects/stoppedAfter``.
   let effectsStoppedAfter: EventSequence?
   /// Number of batches that were committed by the leader's clock before a majority had them by
@@ -87,7 +93,7 @@ package struct SkewVerdict: Hashable, Sendable {
   /// Whether the bound of any stamp is contradicted by messages, commits, a journal or a witness.
   package var isContradicted: Bool {
     clocks.contains(where: \.reason.contradictsBound) || earlyCommitCount > 0
-      || contradictedPairCount > 0 || isAfterCosignature
+      || contradictedPairCount > 0 || isAfterCosignature || isAgainstLog
   }
 
   /// The condition of `--fail-on violation`: a contradicted bound, or a payment that is not
@@ -100,10 +106,15 @@ extension SkewReport {
   /// The result of the report.
   package var verdict: SkewVerdict {
     let contradicted = contradictedByMessages + contradictedByAnswers
-    let suspects = Set(contradicted.flatMap(\.nodes) + witnesses.flatMap(\.lateNodes))
+    let suspects = Set(
+      contradicted.flatMap(\.nodes) + witnesses.flatMap(\.lateNodes)
+        + contradictions.compactMap(\.node))
     let clocks = systemClocks(besides: suspects) + contradicted
     // The nodes agree with each other, so then no stamp's bound proves anything about true time.
     let isLate: Bool = witnesses.contains { $0.lateCount > 0 }
+    let suspectCount: Int = self.clocks.reduce(0) {
+      $0 + (suspects.contains($1.node) ? $1.paymentCount : 0)
+    }
     return SkewVerdict(
       clocks: clocks,
       checkedNodeCount: self.clocks.count(where: \.isComparable),
@@ -114,17 +125,18 @@ extension SkewReport {
         period == nil ? $0.sentence : "In the period, " + $0.sentence.withFirstInLowerCase
       }
         + unusedCheckpoints.map { "Not checked: \($0) has no witness's cosignature of this log." },
-      isAfterCosignature: isLate,
+      isAfterCosignature: isLate, isAgainstLog: discreditedCount > 0 || !contradictions.isEmpty,
+      logSentences: steps.map(\.sentence) + contradictions.sentences, missesPeriod: !coversPeriod,
       effectsStoppedAfter: effects?.stoppedAfter,
       earlyCommitCount: causality.earlyCommitCount,
       contradictedPairCount: allPairs.contradicted,
       paymentCount: paymentCount, subject: subject, countText: countText,
       affectedCount: rawAgainstLog.affectedCount,
       correctedAffectedCount: correctedAgainstLog.affectedCount,
-      contradictedPaymentCount: self.clocks.reduce(0) {
-        $0 + (suspects.contains($1.node) ? $1.paymentCount : 0)
+      contradictedPaymentCount: max(suspectCount, discreditedCount),
+      outOfToleranceCount: tolerance.map {
+        max($0.paymentCount - (isLate ? 0 : $0.coveredCount), suspectCount, discreditedCount)
       },
-      outOfToleranceCount: tolerance.map { $0.paymentCount - (isLate ? 0 : $0.coveredCount) },
       toleranceAnswer: tolerance?.answer(subject))
   }
 
@@ -249,12 +261,19 @@ extension SkewVerdict {
   }
 
   var toleranceLine: String? {
-    let doubt: String = "The tolerance is not proven, because a witness contradicts the bounds."
-    return toleranceAnswer.map { isAfterCosignature ? doubt : $0 }
+    guard let toleranceAnswer else { return nil }
+    let reason: String? =
+      isAfterCosignature
+      ? "a witness contradicts the bounds"
+      : isContradicted
+        ? "an error bound is contradicted"
+        : missesPeriod ? "the log does not cover the period" : nil
+    return reason.map { "The tolerance is not proven, because \($0)." } ?? toleranceAnswer
   }
 
   private var clockSentence: String {
-    (clocks.map(\.sentence) + boundSentences + witnessSentences + notChecked).joined(separator: " ")
+    (clocks.map(\.sentence) + logSentences + boundSentences + witnessSentences + notChecked).joined(
+      separator: " ")
   }
 
   static let noWrongClock: String = "No clock is shown to be wrong."
@@ -270,7 +289,7 @@ extension SkewVerdict {
     } else if contradictedPairCount > 0, !clocks.contains(where: \.reason.contradictsBound) {
       parts.append("A bound is contradicted by the order of messages and \(subject.plural).")
     }
-    if clocks.isEmpty, !isContradicted, !isNothingChecked {
+    if clocks.isEmpty, !isContradicted, !isNothingChecked, !missesPeriod {
       parts.append(Self.noWrongClock)
     }
     if !isContradicted, !isNothingChecked {

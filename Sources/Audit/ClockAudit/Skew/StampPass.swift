@@ -2,6 +2,7 @@ import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
+import Ledger
 import SegmentLog
 import Synchronization
 
@@ -42,6 +43,11 @@ final class StampReader {
 
   /// Number of operations that are no plain payments.
   private(set) var otherCount: UInt64 = 0
+  /// What the order of the log says against the operations' timestamps.
+  private(set) var model: TimeModel
+  /// The number of counted operations with a timestamp that claims a time and is discredited.
+  private(set) var discreditedCount: Int = 0
+  private var batchStamps: [Stamp] = []
   private let subject: SkewSubject
   private let period: Range<Int64>?
   private let shared: SharedPass
@@ -56,8 +62,9 @@ final class StampReader {
 
   init(
     _ subject: SkewSubject, during period: Range<Int64>?, _ causality: CausalityPass,
-    in files: some LogFileSystem
+    steps: [EraStep], in files: some LogFileSystem
   ) {
+    model = TimeModel(steps: steps)
     (self.subject, self.period) = (subject, period)
     let shared = SharedPass(StampPass(causality, TemporaryFiles(files)))
     self.shared = shared
@@ -67,6 +74,8 @@ final class StampReader {
   /// Reads the next batch.
   func take(_ header: BatchHeader, _ records: borrowing RawSpan) throws(AuditError) {
     let start: Int = group.samples.count
+    let isDiscredited: Bool = model.steps.contains { $0.discredits(header.stamp) }
+    batchStamps.removeAll(keepingCapacity: true)
     try decoding(header.index) { () throws(DecodeError) in
       var cursor = RecordCursor(records)
       var sequence = header.firstSequence
@@ -80,13 +89,19 @@ final class StampReader {
           SkewSample(
             stamp, sequence: sequence, place: paymentCount, hybrid: eras.position(stamp.hybrid),
             isPayment: isPayment))
+        group.samples[group.samples.count - 1].isDiscredited = isDiscredited
         if isPayment {
           paymentCount += 1
+          if isDiscredited, stamp.provesTime { discreditedCount += 1 }
+          if stamp.reading != batchStamps.last?.reading { batchStamps.append(stamp) }
         } else if record.kind == .clockReport {
           drifts[Int(stamp.node.rawValue)] =
             try ClockReport(record.body, in: records).driftPartsPerBillion
         }
       }
+    }
+    if period?.contains(header.stamp.correctedNanoseconds) ?? true || !batchStamps.isEmpty {
+      model.take(batch: header.stamp, operations: batchStamps)
     }
     group.batches.append(
       StampGroup.Batch(
@@ -236,7 +251,8 @@ struct StampPass: Sendable {
 extension PairCertainty {
   /// Counts two neighbouring payments.
   fileprivate mutating func take(_ first: SkewSample, _ second: SkewSample) {
-    let isComparable = first.moment.isComparable(with: second.moment)
+    let isComparable =
+      first.provesOrder && second.provesOrder && first.reference == second.reference
     if isComparable && first.moment.latest < second.moment.earliest {
       ordered += 1
     } else if isComparable && second.moment.latest < first.moment.earliest {

@@ -111,8 +111,14 @@ package struct ToleranceReport: Sendable {
   /// A report without payments.
   init(_ tolerance: ClockTolerance) { self.tolerance = tolerance }
 
+  /// The report on the payments of all nodes.
+  init(_ tolerance: ClockTolerance, of clocks: [NodeClock]) {
+    self.init(tolerance)
+    for own in clocks.compactMap(\.tolerance) { add(own) }
+  }
+
   /// Adds the payments of another node.
-  mutating func add(_ other: ToleranceReport) {
+  private mutating func add(_ other: ToleranceReport) {
     paymentCount += other.paymentCount
     coveredCount += other.coveredCount
     tightenedCount += other.tightenedCount

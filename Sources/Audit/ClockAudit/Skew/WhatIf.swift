@@ -42,6 +42,12 @@ package struct InjectedSkew: Hashable, Sendable {
       + (jitter > 0 ? Int128(random.normal() * Double(jitter)) : 0)
   }
 
+  /// The largest error within `span` nanoseconds at twice the requested strength.
+  func errorMax(after span: Int64) -> Int64 {
+    let drifted: Int128 = abs(Int128(span) * Int128(drift)) / 1_000_000_000
+    return Int64(clamping: 2 * (abs(Int128(offset)) + drifted + 6 * Int128(jitter)))
+  }
+
   private mutating func take(_ key: String, _ value: String) -> Bool {
     switch key {
     case "offset":

@@ -216,7 +216,7 @@ extension ClosedRange {
 }
 
 extension ClosedRange<Int64> {
-  func widened(by margin: Int64) -> ClosedRange<Int64> {
+  package func widened(by margin: Int64) -> ClosedRange<Int64> {
     lowerBound.minus(margin)...upperBound.plus(margin)
   }
 }
