@@ -145,7 +145,7 @@ import Testing
     let cut = try text(.account(account), count - 1)
     #expect(cut.contains("Stopped at --limit \(count - 1): there are more events."))
     #expect(try !text(.account(account), count).contains("Stopped"))
-    #expect(cut.split(separator: "\n")[1].hasSuffix(", outcome: see timeline"))
+    #expect(cut.split(separator: "\n")[1].hasSuffix(", outcome: see explain"))
     let json = try text(.account(account), 2, .json)
     #expect(json.contains(#""outcome":null"#) && json.contains(#""found":2,"more":true"#))
     let csv = try text(.account(account), 2, .csv).split(separator: "\r\n")

@@ -35,10 +35,12 @@ extension EventRow {
 
 extension TextLine {
   /// Appends the details that a payment's cells lack: its type, the referenced operation, its
-  /// position in a group and its value date.
+  /// position in a group, its value date and its principal.
   package mutating func remarks(
     on row: EventRow, _ record: Record, in records: borrowing RawSpan
   ) throws(DecodeError) {
+    let principal: String? = try ClientRecord(record, in: records)?.principal(in: records)
+    defer { if let principal { append(", by \(principal)") } }
     guard let operation = try record.detailedOperation(in: records) else { return }
     if let step = row.movement, let original = operation.original(of: step.entry) {
       append(", \(step.entry.type.name) of \(original.text)")
@@ -57,7 +59,7 @@ extension CSVLine {
     "kind", "transaction_id", "sender", "receiver", "amount", "currency", "reference", "text",
   ]
   /// The columns of ``details(_:_:in:)``.
-  package static let detailColumns = ["value_date", "hold", "payment", "force"]
+  package static let detailColumns = ["value_date", "hold", "payment", "force", "principal"]
 
   /// Appends the content of a row. Events other than payments also have a text.
   package mutating func event(
@@ -118,5 +120,6 @@ extension CSVLine {
     field(text: original?.mayBePayment == true ? "" : id?.text ?? "")
     field(text: original?.mayBePayment == true ? id?.text ?? "" : "")
     field(operation.map(row.content)?.members.contains { $0.isForced } == true ? "true" : "")
+    field(text: try ClientRecord(record, in: records)?.principal(in: records) ?? "")
   }
 }

@@ -19,16 +19,12 @@ struct FindCommand: ParsableCommand {
       outcomes. --id lists the deciding request first, then its retries. --time finds the first \
       event at or after that time.
 
-      Any other filter replays the committed log, and finds what `syncpay find` would find. \
+      Any other filter, and any combination, replays the committed log, and finds what `syncpay find` would find. \
       \(SearchOptions.discussion)
       """,
       page: "Audit"))
 
-  @Argument(help: ArgumentHelp("A node's data directory.", valueName: "dir"))
-  var directory: String
-
-  @Option(help: "A transaction id.")
-  var id: String?
+  @OptionGroup var logs: LogArguments
 
   @Option(help: "An event's sequence number.")
   var sequence: UInt64?
@@ -37,12 +33,7 @@ struct FindCommand: ParsableCommand {
     name: .customLong("time"), help: "A time: RFC 3339, or seconds since 1970.", transform: time)
   var moment: Int64?
 
-  @OptionGroup var search: SearchOptions
-
-  private var account: String? { search.account }
-
-  /// Whether it has a filter that the indexes of segments do not serve.
-  private var isReplayed: Bool { get throws { try search.query().contains { $0.0 != "account" } } }
+  @OptionGroup var filters: FilterOptions
 
   @Option(help: "Maximum number of events shown.")
   var limit = 100
@@ -56,40 +47,43 @@ struct FindCommand: ParsableCommand {
   @OptionGroup var text: TextOptions
 
   func validate() throws {
-    let hasFilter = try !search.query().isEmpty
-    guard [id != nil, sequence != nil, moment != nil, hasFilter].count(where: { $0 }) == 1
-    else {
+    let hasFilter = try !filters.names.isEmpty
+    guard [sequence != nil, moment != nil, hasFilter].count(where: { $0 }) == 1 else {
       throw ValidationError("Pass one of --id, --sequence, --time and --account, or filters.")
     }
     guard limit > 0 else { throw ValidationError("--limit must be positive.") }
   }
 
-  private func subject() throws -> SearchSubject {
-    if let id {
-      guard let subject = SearchSubject(id: id) else {
-        throw ValidationError("--id is not a transaction id: 1 to 100 visible ASCII characters.")
-      }
-      return subject
-    }
+  /// What the indexes of the segments can find; nil if the log must be replayed.
+  private func subject() throws -> SearchSubject? {
     if let sequence { return .sequence(EventSequence(sequence)) }
     if let moment { return .time(moment) }
-    return .account(Array(NameText.trimmed(account ?? "").utf8))
+    guard try filters.names.count == 1 else { return nil }
+    return filters.id.map { .id($0) }
+      ?? filters.search.account.map { .account(Array(NameText.trimmed($0).utf8)) }
+  }
+
+  private func search() throws -> SearchReport {
+    guard let subject = try subject() else {
+      let (log, filter) = (try logs.open(), try filters.filter)
+      defer { Terminal.endProgress() }
+      return try syncpay_audit.run { () throws(AuditError) in
+        try SearchReport(of: log, matching: filter, limit: limit, newestFirst: newestFirst)
+      }
+    }
+    // Of several logs, the most recent one is searched.
+    let directory: String =
+      logs.directories.count == 1 ? logs.directories[0] : try logs.open().base.source.label
+    try attach(directory)
+    return try syncpay_audit.run { () throws(AuditError) in
+      try SearchReport(
+        directory, for: subject, limit: limit, newestFirst: newestFirst, in: hostFiles,
+        isInUse: DirectoryLock.isHeld)
+    }
   }
 
   func run() throws {
-    let (subject, filter) = (try subject(), try isReplayed ? search.filter() : nil)
-    try attach(directory)
-    let report = try syncpay_audit.run { () throws(AuditError) in
-      guard let filter else {
-        return try SearchReport(
-          directory, for: subject, limit: limit, newestFirst: newestFirst, in: hostFiles,
-          isInUse: DirectoryLock.isHeld)
-      }
-      let log = try AgreedLog([directory], in: hostFiles, isInUse: DirectoryLock.isHeld)
-      log.meter = Terminal.meter()
-      defer { Terminal.endProgress() }
-      return try SearchReport(of: log, matching: filter, limit: limit, newestFirst: newestFirst)
-    }
+    let report: SearchReport = try search()
     try syncpay_audit.run { () throws(AuditError) in
       try report.write(format.report, to: text.writer())
     }

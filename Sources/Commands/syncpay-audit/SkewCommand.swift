@@ -34,6 +34,10 @@ struct SkewCommand: ParsableCommand {
 
   @OptionGroup var end: PeriodEnd
 
+  @Option(
+    help: "Only events of this time before the log's end: 15m, 1h, 7d.", transform: pastArgument)
+  var past: Int64?
+
   @Flag(help: "Show the tables on a terminal too.")
   var details: Bool = false
 
@@ -108,7 +112,9 @@ struct SkewCommand: ParsableCommand {
   }
 
   func validate() throws {
-    _ = try period()
+    guard try period() == nil || past == nil else {
+      throw ValidationError("--past cannot be used with --from, --to or --through.")
+    }
     guard (1...10_000).contains(buckets) else {
       throw ValidationError("--buckets must be between 1 and 10000.")
     }
@@ -150,7 +156,10 @@ struct SkewCommand: ParsableCommand {
     options.measuresPlainPayments = shared.format == .json
     let log = try shared.open()
     defer { printNotes(log) }
-    let report = try syncpay_audit.run { () throws(AuditError) in try log.skew(options) }
+    let report = try syncpay_audit.run { () throws(AuditError) in
+      if let past { options.period = try log.time(beforeEnd: past)..<Int64.max }
+      return try log.skew(options)
+    }
     if let html {
       do {
         let page = Array(report.page.utf8)

@@ -1,6 +1,7 @@
 import ArgumentParser
 import TerminalKit
 import Audit
+import Books
 import Bytes
 import ClockAudit
 import CommandKit
@@ -33,19 +34,17 @@ struct TimelineCommand: ParsableCommand {
   @Option(help: "Order by corrected, hlc, raw, earliest or log.")
   var order = TimelineOrder.corrected
 
-  @Option(help: "Only events at this time or later.", transform: time)
-  var from: Int64?
+  @OptionGroup var filters: FilterOptions
 
-  @OptionGroup var end: PeriodEnd
-
-  @Option(help: "Only payments from or to this account.")
-  var account: String?
-
-  @Option(help: "Only events that this node received (its number).")
-  var node: UInt16?
+  @Option(
+    help: "Only events of this time before the log's end: 15m, 1h, 7d.", transform: pastArgument)
+  var past: Int64?
 
   @Option(help: "Maximum number of events shown.")
   var limit: Int?
+
+  @Option(help: ArgumentHelp("Only the last so many events.", valueName: "count"))
+  var last: Int?
 
   @Option(help: "How far from the log's order an event may be placed, in seconds.")
   var window = 10.0
@@ -79,7 +78,12 @@ struct TimelineCommand: ParsableCommand {
   var provenance = false
 
   func validate() throws {
-    _ = try end.text.map(time)
+    guard try past == nil || !filters.names.contains("from") else {
+      throw ValidationError("Pass either --from or --past.")
+    }
+    guard limit == nil || last == nil else {
+      throw ValidationError("Pass either --limit or --last.")
+    }
     guard window >= 0, window <= 1e9 else {
       throw ValidationError("--window must be between 0 and 1000000000 seconds.")
     }
@@ -88,29 +92,38 @@ struct TimelineCommand: ParsableCommand {
         "--journals cannot be used with --order log: journal entries are not in the log.")
     }
     guard (limit ?? 0) >= 0 else { throw ValidationError("--limit must not be negative.") }
-    guard (node ?? 0) <= NodeID.countMax else {
-      throw ValidationError("--node must be at most \(NodeID.countMax).")
+    guard (0...1_000_000).contains(last ?? 0) else {
+      throw ValidationError("--last must be between 0 and 1000000.")
     }
   }
 
-  func run() throws {
+  private func options() throws -> TimelineOptions {
     var options = TimelineOptions()
     options.order = certain ? .earliest : order
     options.groupsUncertain = certain
     options.format = format.report
-    options.from = from ?? .min
-    options.to = try end.text.map(time) ?? .max
-    options.account = account.map { Array(NameText.trimmed($0).utf8) }
-    options.node = node.map { NodeID($0) }
+    options.filter = try filters.filter
+    // The timeline compares the time of its order, and also shows an account's retries.
+    options.from = options.filter.operations.from.take() ?? .min
+    options.to = options.filter.operations.to.take() ?? .max
+    options.filter.operations.clauses.removeAll { $0[0].kind == .account }
+    options.account = filters.search.account.map { Array(NameText.trimmed($0).utf8) }
+    options.last = last
     options.limit = limit ?? .max
     options.windowNanoseconds = Int64(window * 1e9)
     options.showsAll = all
     options.showsJournals = journals
     options.showsUncommitted = !committedOnly
     options.showsProvenance = provenance || format == .table
+    return options
+  }
+
+  func run() throws {
+    var options: TimelineOptions = try options()
     let log = try logs.open(showsProgress: false)
     defer { printNotes(log) }
     try syncpay_audit.run { () throws(AuditError) in
+      if let past { options.from = try log.time(beforeEnd: past) }
       let summary = try log.writeTimeline(options, to: self.text.writer())
       // If the timeline stopped at its limit, the rest of the log does not matter.
       if !summary.hasMore { try log.requireEnd() }

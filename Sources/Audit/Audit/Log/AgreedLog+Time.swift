@@ -44,6 +44,11 @@ extension AgreedLog {
     }
   }
 
+  /// Returns the corrected time that lies so many nanoseconds before the log's last batch.
+  package func time(beforeEnd nanoseconds: Int64) throws(AuditError) -> Int64 {
+    try withBatch(lastIndex) { header, _ in header.stamp.correctedNanoseconds.minus(nanoseconds) }
+  }
+
   /// Returns the steps of the log's time up to a batch. It reads only a few batches.
   package func eraSteps(through limit: LogIndex) throws(AuditError) -> [EraStep] {
     guard limit >= base.firstIndex else { return [] }

@@ -1,17 +1,29 @@
 import LedgerRecords
 import Books
-import Bytes
+package import Bytes
 import HybridTime
 import Ledger
 import Reports
 import SegmentLog
 
 extension AgreedLog {
-  /// Returns the first or last `limit` matching operations of the committed log. It replays the
-  /// log, and remembers the operations whose searched reference or metadata later ones can inherit.
-  func operations(matching filter: OperationFilter, limit: Int, newestFirst: Bool)
-    throws(AuditError) -> [FoundEvent]
-  {
+  /// Calls `visit` with the sequence of each matching operation up to a batch, in any order.
+  package func forEachOperation(
+    matching filter: EventFilter, through last: LogIndex, _ visit: @escaping (EventSequence) -> Void
+  ) throws(AuditError) {
+    let rest: [FoundEvent] = try operations(
+      matching: filter, limit: .max, newestFirst: false, through: last, instead: visit)
+    for event in rest { visit(event.sequence) }
+  }
+
+  /// Returns the first or last `limit` matching operations up to a batch. It replays the log, and
+  /// remembers the operations whose searched reference or metadata later ones can inherit. Those
+  /// that match at once are passed to `instead`, if it is given.
+  func operations(
+    matching wanted: EventFilter, limit: Int, newestFirst: Bool, through last: LogIndex,
+    instead: ((EventSequence) -> Void)? = nil
+  ) throws(AuditError) -> [FoundEvent] {
+    let filter: OperationFilter = wanted.operations
     let texts = Set(filter.clauses.joined().filter(\.isText))
     var (found, originals) = ([FoundEvent](), Originals())
     // Whether these operations match depends on the accounts of the operations that they refer to.
@@ -21,7 +33,7 @@ extension AgreedLog {
     var annotations: AnnotationSearch = try AnnotationSearch(filter, in: self)
     // The record of a balancing payment has only its maximum, so its amount needs its entries.
     let hasAmount: Bool = filter.clauses.joined().contains { $0.kind == .amount }
-    let end = try replay(through: committed, listing: hasAmount ? .all : .stepped) {
+    let end = try replay(through: last, listing: hasAmount ? .all : .stepped) {
       header, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
@@ -46,11 +58,14 @@ extension AgreedLog {
             row: EventRow(event, ledger))
         }
         annotations.take(&decided, at: stamp.correctedNanoseconds, originals) { makeEvent(ledger) }
-        guard filter.includes(stamp.correctedNanoseconds) else { continue }
+        guard filter.includes(stamp.correctedNanoseconds), wanted.matches(event.record, in: records)
+        else { continue }
         let isMatch: Bool = filter.matches(decided, originals)
         guard isMatch || !decided.attemptedNames.isEmpty && relaxed.matches(decided, originals)
         else { continue }
-        if isMatch {
+        if isMatch, let instead {
+          instead(event.sequence)
+        } else if isMatch {
           found.append(makeEvent(ledger))
         } else {
           undecided.append((decided, makeEvent(ledger)))
@@ -71,7 +86,7 @@ extension AgreedLog {
       decided.takeAttempts(from: referenced, raisedToLevel8: end.state.cluster.raisedToLevel8)
       if filter.matches(decided, originals) { found.append(event) }
     }
-    found += annotations.found
+    found += annotations.found.filter { $0.matches(wanted) }
     found.sort { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
     return Array(found.prefix(limit))
   }
@@ -124,6 +139,12 @@ extension SegmentSearch {
 }
 
 extension FoundEvent {
+  fileprivate func matches(_ filter: EventFilter) -> Bool {
+    let bytes: [UInt8] = record
+    guard let first = try? Record(firstOf: bytes.span.bytes) else { return false }
+    return filter.matches(first, in: bytes.span.bytes)
+  }
+
   fileprivate var canExpire: Bool {
     let bytes: [UInt8] = record
     let operation: ClientOperation? = try? Record(firstOf: bytes.span.bytes)

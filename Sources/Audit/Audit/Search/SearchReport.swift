@@ -1,5 +1,4 @@
 import LedgerRecords
-package import Books
 import Bytes
 import HybridTime
 import PlainText
@@ -79,11 +78,12 @@ package struct SearchReport: Sendable {
 
   /// Searches the operations of a log by replaying it.
   package init(
-    of log: AgreedLog<some LogFileSystem>, matching filter: OperationFilter, limit: Int,
+    of log: AgreedLog<some LogFileSystem>, matching filter: EventFilter, limit: Int,
     newestFirst: Bool
   ) throws(AuditError) {
     let found = try log.operations(
-      matching: filter, limit: limit == .max ? limit : limit + 1, newestFirst: newestFirst)
+      matching: filter, limit: limit == .max ? limit : limit + 1, newestFirst: newestFirst,
+      through: log.committed)
     (events, self.limit, hasMore) = (Array(found.prefix(limit)), limit, found.count > limit)
     absence = found.isEmpty ? "No operation of the certainly committed log matches." : nil
     let last = hasMore && !newestFirst ? found[limit].index : log.committed
@@ -175,7 +175,7 @@ package struct SearchReport: Sendable {
     if let outcome = event.outcome {
       line.append(", outcome: " + outcome.name)
     } else if record.isFromClient {
-      line.append(", outcome: see timeline" + (record.isPayment ? "" : " --all"))
+      line.append(", outcome: see explain")
     }
     line.append("\n")
     writer.row(line)

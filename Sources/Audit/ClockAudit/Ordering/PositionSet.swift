@@ -80,3 +80,8 @@ public struct PositionSet: Sendable {
     return sum
   }
 }
+
+extension PositionSet {
+  /// Precondition: `position` is below the capacity.
+  func contains(_ position: Int) -> Bool { count(before: position + 1) > count(before: position) }
+}

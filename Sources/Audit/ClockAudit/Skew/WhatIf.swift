@@ -159,6 +159,21 @@ package enum DurationText {
     return nil
   }
 
+  /// Parses a positive duration that may also be in minutes, hours or days, such as `15m` or
+  /// `1.5h`.
+  package static func span(_ text: String) -> Int64? {
+    let seconds: [(suffix: String, count: Int64)] = [
+      ("m", 60), ("min", 60), ("h", 3600), ("d", 86_400),
+    ]
+    guard let (suffix, count) = seconds.first(where: { text.hasSuffix($0.suffix) }) else {
+      return nanoseconds(text).flatMap { $0 > 0 ? $0 : nil }
+    }
+    guard let number = thousandths(String(text.dropLast(suffix.count))), number > 0 else {
+      return nil
+    }
+    return Int64(exactly: Int128(number) * Int128(count) * 1_000_000)
+  }
+
   /// Parses a decimal number with up to three decimals, and returns it times 1000.
   static func thousandths(_ text: String) -> Int64? {
     var digits = text[...]

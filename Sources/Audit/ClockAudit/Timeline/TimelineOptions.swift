@@ -1,3 +1,5 @@
+package import Audit
+import Books
 package import Bytes
 package import Reports
 
@@ -27,8 +29,10 @@ package struct TimelineOptions: Sendable {
   package var to = Int64.max
   /// If set, show only payments from or to this account. UTF-8.
   package var account: [UInt8]?
-  /// If set, show only events received by this node.
-  package var node: NodeID?
+  /// The further conditions. Its search has neither the times nor the account.
+  package var filter = EventFilter()
+  /// If set, show only so many rows from the end.
+  package var last: Int?
   /// Maximum number of events to show.
   package var limit = Int.max
   /// How far an event may be moved from the log's order by its time, nanoseconds. An event that is
@@ -51,6 +55,20 @@ package struct TimelineOptions: Sendable {
 
   /// The defaults: every payment by corrected time, as a table.
   package init() {}
+
+  /// If set, show only events received by this node.
+  package var node: NodeID? {
+    get { filter.node }
+    set { filter.node = newValue }
+  }
+
+  /// Whether only some of the rows are shown.
+  var isCut: Bool { limit < .max || last != nil }
+
+  /// Whether particular operations are asked for, which are then shown even if they move no money.
+  var isSelective: Bool {
+    filter.id != nil || filter.principal != nil || !filter.operations.clauses.isEmpty
+  }
 
   /// Whether an event at that time is between ``from`` and ``to``. With the default of ``to`` there
   /// is no upper limit.

@@ -1,10 +1,9 @@
 import LedgerRecords
-package import Audit
+import Audit
 import Bytes
 import HybridTime
-import PlainText
 import Ledger
-package import Reports
+import Reports
 import SegmentLog
 
 /// The events received by one node, or one journal. Not nested in the generic ``TimelinePass``,
@@ -45,7 +44,9 @@ struct TimelinePass<Files: LogFileSystem> {
   /// All nodes that a membership change of the log names, and the requested one if a journal has
   /// events of it.
   private var membersEver: Set<NodeID> = []
-  private var selection: TimelineRows
+  var selection: TimelineRows
+  /// Set while only the last rows are to be shown.
+  private var last: LastRows?
   /// The positions of the events that can be shown. One more than the limit, to know whether there
   /// are more.
   private var first: SmallestValues<Int64>?
@@ -56,6 +57,7 @@ struct TimelinePass<Files: LogFileSystem> {
   ) {
     self.options = options
     selection = TimelineRows(options)
+    last = options.last.map(LastRows.init)
     if options.order != .log, options.limit <= Self.sortedLimitMax {
       first = SmallestValues(countMax: options.limit + 1)
     }
@@ -113,7 +115,8 @@ struct TimelinePass<Files: LogFileSystem> {
     let (record, sequence, outcome) = (event.record, event.sequence, event.outcome)
     if record.kind == .beacon { try heed(record, records, index) }
     // The summary counts reordered operations as the skew report does, also those without a row.
-    let isCounted: Bool = record.isFromClient && options.account == nil && options.limit == .max
+    let isCounted: Bool =
+      record.isFromClient && options.account == nil && !options.isCut && !options.isSelective
     guard rows != nil || isCounted || selection.isListed(event) && record.isFromClient else {
       return
     }
@@ -125,7 +128,7 @@ struct TimelinePass<Files: LogFileSystem> {
       options.node.map({ $0 == stamp.node }) ?? true
     else { return }
     let position = position(of: stamp)
-    if record.isFromClient, options.limit == .max, options.order != .log {
+    if record.isFromClient, !options.isCut, options.order != .log {
       printer.countOrder(position, tie: options.order == .hlc ? stamp.hybrid.logical : 0)
     }
     guard let rows, first?.take(position) != false else { return }
@@ -274,7 +277,7 @@ struct TimelinePass<Files: LogFileSystem> {
       header.index, { () throws(DecodeError) in try cursor.next(in: records) })
     {
       defer { sequence = sequence.next }
-      guard options.account == nil, record.kind == .nodeEvent || options.showsAll else { continue }
+      guard selects(record, ofJournal: records) else { continue }
       let stamp = try decoding(header.index) { () throws(DecodeError) in
         try record.stamp(in: records)
       }
@@ -297,6 +300,14 @@ struct TimelinePass<Files: LogFileSystem> {
       retained.use(slot)
       if let lateness = sources[place].reorderer.push(entry) { lates.append((entry, lateness)) }
     }
+  }
+
+  /// Of the filters, an entry of a journal can only have an id.
+  private func selects(_ record: Record, ofJournal records: borrowing RawSpan) -> Bool {
+    guard options.account == nil else { return false }
+    guard options.isSelective else { return record.kind == .nodeEvent || options.showsAll }
+    guard record.kind == .nodeEvent, let id = options.filter.id else { return false }
+    return (try? NodeEvent(record.body, in: records))?.id == id
   }
 
   /// Moves the sorted events of a source into the merge.
@@ -354,12 +365,30 @@ struct TimelinePass<Files: LogFileSystem> {
     }
     try readRestOfJournals()
     while let entry = late.next(before: nil) { try show(entry, nil) }
+    try showLastRows()
     try printer.end(summary)
+  }
+
+  /// Shows the last rows so far. From then on, all rows are shown.
+  mutating func showLastRows() throws(AuditError) {
+    guard let rows = last.take() else { return }
+    for (place, var event) in rows.events.enumerated() {
+      if place == 0 {
+        event.entry.payload.firstRow += Int32(rows.surplusCount)
+        event.entry.payload.rowCount -= Int32(rows.surplusCount)
+      }
+      try show(event.entry, event.lateness)
+    }
   }
 
   private mutating func show(
     _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?
   ) throws(AuditError) {
+    guard last == nil else {
+      last?.append((entry, lateness))
+      while let old = last?.popSurplus() { retained.release(old.entry.payload.slot) }
+      return
+    }
     let slot = entry.payload.slot
     if !printer.isFull {
       try printer.show(entry, lateness, retained.batches[Int(slot)])
@@ -382,70 +411,5 @@ extension Stamp {
   /// This stamp's time on a system clock whose correction is `correctionNanoseconds`.
   func rawTime(correctionNanoseconds: Int64) -> Int64 {
     correctedNanoseconds &- correctionNanoseconds
-  }
-}
-
-extension AgreedLog {
-  /// Writes the timeline of all events. Memory is bounded by the number of events within the
-  /// window.
-  package func writeTimeline(
-    _ options: TimelineOptions, to writer: BufferedOutput
-  ) throws(AuditError) -> TimelineSummary {
-    let readers = options.showsJournals ? journalReaders() : []
-    defer { for reader in readers { for note in reader.notes { self.note(note) } } }
-    let limit = options.showsUncommitted ? lastIndex : committed
-    let groups: CertainOrder? =
-      !options.groupsUncertain
-      ? nil : try CertainOrder(self, through: limit, windowNanoseconds: options.windowNanoseconds)
-    for sentence in groups?.model.sentences ?? [] { note(sentence) }
-    var pass = TimelinePass(
-      options, writer, journals: readers, pendingReason: finding.reason?.sentence, groups: groups)
-    try pass.begin()
-    let committed = committed
-    let isPartial = options.limit < .max
-    let ledger = try replay(through: limit, isPartial: isPartial, listing: .stepped) {
-      header, records, outcomes, ledger throws(AuditError) in
-      try pass.take(
-        header, records, outcomes, isCommitted: header.index <= committed,
-        of: ledger)
-    }
-    let known = pass.knownNodes
-    if let node = options.node, pass.summary.shownCount == 0, !known.contains(node) {
-      try requireEnd()
-      throw .unknownNode(node, known: known)
-    }
-    try pass.finish()
-    let statement = statement(isPendingShown: options.showsUncommitted, of: options.account)
-    let provenance = provenance(through: ledger.index, ledgerDigest: ledger.state.digest)
-    let summary = pass.summary
-    let absence = absence(options, summary, statement)
-    let remark =
-      summary.hasMore ? "Stopped at --limit \(options.limit): there are more events." : absence
-    if options.format == .json, !options.showsProvenance, let remark { note(remark) }
-    try writing { () throws(OutputError) in
-      let output = try writer.endRows(options.format)
-      if options.format != .json {
-        for line in (remark.map { [$0] } ?? []) + statement.lines { try output.line(line) }
-      }
-      if options.showsProvenance {
-        let members: JSONMembers = ["more": summary.hasMore, "absence": absence]
-        try provenance.write(options.format, after: statement.json + members, to: output)
-      }
-      try output.flush()
-    }
-    return summary
-  }
-
-  /// Why no payment of the requested account was shown; nil if one was, or if none was requested.
-  private func absence(
-    _ options: TimelineOptions, _ summary: TimelineSummary, _ statement: CommittedStatement
-  ) -> String? {
-    guard let account = options.account, summary.shownCount == 0, !summary.hasMore else {
-      return nil
-    }
-    let absence =
-      summary.concerningCount > 0
-      ? AccountAbsence.notRequested(summary.concerningCount) : statement.absence
-    return absence.sentence(account)
   }
 }

@@ -82,7 +82,7 @@ struct TimelinePrinter {
     _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?, _ batch: RetainedBatches.Batch
   ) throws(AuditError) {
     let held = entry.payload
-    if held.isOperation, options.limit < .max, summary.shownCount < UInt64(options.limit) {
+    if held.isOperation, options.isCut, summary.shownCount < UInt64(options.limit) {
       countOrder(Int64(clamping: entry.key.sequence.rawValue))
     }
     guard held.rowCount > 0 else { return try show(entry, EventRow(), lateness, batch) }

@@ -8,16 +8,25 @@ import Reports
 struct TimelineRows {
   private let account: [UInt8]?
   private let showsAll: Bool
+  /// Nil unless particular operations are asked for.
+  private let filter: EventFilter?
+  /// The sequences of the operations that its search has found; nil if it has none.
+  var found: PositionSet?
   private var reader = EventRowReader()
   private var trail = AccountTrail()
   /// The number of events of the requested account that were read, shown or not.
   private(set) var concerningCount: UInt64 = 0
 
-  init(_ options: TimelineOptions) { (account, showsAll) = (options.account, options.showsAll) }
+  init(_ options: TimelineOptions) {
+    account = options.account
+    showsAll = options.showsAll
+    filter = options.isSelective ? options.filter : nil
+  }
 
   /// Returns whether events of this kind and outcome are shown.
   func isListed(_ event: AppliedEvent) -> Bool {
-    showsAll || event.record.isPayment || event.movesMoney || event.outcome.code.isRejection
+    showsAll || filter != nil || event.record.isPayment || event.movesMoney
+      || event.outcome.code.isRejection
       || event.record.kind == .restoreMark
   }
 
@@ -30,7 +39,9 @@ struct TimelineRows {
       guard concerns(account, event, in: records, ledger) else { return nil }
       concerningCount += 1
     }
-    guard isListed(event) else { return nil }
+    guard isListed(event), filter?.matches(event.record, in: records) != false,
+      found?.contains(Int(event.sequence.rawValue)) != false
+    else { return nil }
     guard event.hasEntries || event.outcome.movedMinorUnits != nil else { return [] }
     let whole = showsAll ? reader.row(of: event, in: records, ledger) : EventRow(event, ledger)
     guard event.movesMoney, let operation = event.operation(in: records) else { return [whole] }

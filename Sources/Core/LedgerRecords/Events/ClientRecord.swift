@@ -23,6 +23,16 @@ package struct ClientRecord: Sendable {
     }
   }
 
+  /// Returns who sent the operation, or nil if the client was not authenticated.
+  package func principal(in bytes: borrowing RawSpan) -> String? {
+    let isAbsent: Bool =
+      switch form {
+      case .plain(let payment): payment.principal(in: bytes).isEmpty
+      case .enveloped(let view): view.principal.count == 0
+      }
+    return isAbsent ? nil : operation(in: bytes).principal
+  }
+
   /// The node that accepted the record, and when.
   package var stamp: Stamp {
     switch form {

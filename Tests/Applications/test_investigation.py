@@ -1,0 +1,73 @@
+"""The questions of an incident: explain, who did it, what just happened, follow, and diff."""
+
+import csv
+import json
+import signal
+import subprocess
+
+from conftest import BIN, ENVIRONMENT, ROOT, group, operate, payment, run
+
+AUDIT = f"{BIN}/syncpay-audit"
+
+
+def audit(*words, status=0):
+    """The JSON objects on standard output."""
+    command = [AUDIT, *map(str, words), "--format=json"]
+    done = subprocess.run(command, check=False, capture_output=True, text=True, env=ENVIRONMENT)
+    assert done.returncode == status, done.stderr
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def ids(rows):
+    return [row.get("transaction_id") for row in rows]
+
+
+def directories(cluster):
+    return [f"{cluster.directory}/node{n}" for n in range(cluster.count)]
+
+
+def stop(cluster):
+    for process in cluster.processes.values():
+        process.end(signal.SIGTERM)
+
+
+def test_timeline_and_find_have_the_same_filters(guarded):
+    node = guarded()
+    for name in "ann", "bob":
+        sent = [
+            payment("bank", name, transaction_id=f"{name}-1", reference="r"),
+            payment("bank", name, type="hold", transaction_id=f"{name}-2"),
+        ]
+        operate(node.client(name, "pay"), sent)
+    stop(node.cluster)
+    for words, expected in [
+        (["--principal=bob"], ["bob-1", "bob-2"]),
+        (["--principal=ann", "--type=hold"], ["ann-2"]),
+        (["--reference=r"], ["ann-1", "bob-1"]),
+        (["--id=bob-2"], ["bob-2"]),
+        (["--id=bob-2", "--principal=ann"], []),
+    ]:
+        for command in "timeline", "find":
+            assert ids(audit(command, *directories(node.cluster), *words)) == expected, (command, words)
+    for command in "timeline", "find":
+        assert ", by bob" in run(AUDIT, command, *directories(node.cluster), "--id=bob-1")
+        text = run(AUDIT, command, *directories(node.cluster), "--id=bob-1", "--format=csv")
+        assert next(csv.DictReader(text.splitlines()))["principal"] == "bob"
+
+
+def test_last_and_past_count_back_from_the_end_of_the_log(start):
+    cluster = start(1)
+    legs = [payment("bank", name) for name in "abc"]
+    operate(cluster.http(), [payment("bank", "shop"), group(*legs), payment("bank", "shop")])
+    stop(cluster)
+    whole = audit("timeline", *directories(cluster))
+    for count in range(7):
+        last = audit("timeline", *directories(cluster), f"--last={count}")
+        assert last == whole[max(0, len(whole) - count) :]
+    sample = ROOT / "data/skewed"
+    whole = audit("timeline", sample, "--all")
+    assert audit("timeline", sample, "--all", "--past=1h") == whole
+    assert 0 < len(audit("timeline", sample, "--all", "--past=5s")) < len(whole)
+    counts = [audit("skew", sample, f"--past={past}")[0]["operations"] for past in ("1d", "1ms")]
+    assert [one["count"] for one in counts] == [12, 0]
+    assert "not a duration" in run(AUDIT, "timeline", sample, "--past=soon", status=64)
