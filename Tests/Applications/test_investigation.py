@@ -5,7 +5,8 @@ import json
 import signal
 import subprocess
 
-from conftest import BIN, ENVIRONMENT, ROOT, group, operate, payment, run
+import syncpay as s
+from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run
 
 AUDIT = f"{BIN}/syncpay-audit"
 
@@ -71,3 +72,46 @@ def test_last_and_past_count_back_from_the_end_of_the_log(start):
     counts = [audit("skew", sample, f"--past={past}")[0]["operations"] for past in ("1d", "1ms")]
     assert [one["count"] for one in counts] == [12, 0]
     assert "not a duration" in run(AUDIT, "timeline", sample, "--past=soon", status=64)
+
+
+def test_follow_equals_the_later_timeline_across_segments_and_killed_nodes(start, tmp_path):
+    cluster = start(3, "segment.bytes_max=65536")
+    cluster.pay("early")
+    output = tmp_path / "followed"
+    command = [AUDIT, "timeline", *directories(cluster), "--format=json", "--window=0.5", "--all"]
+    with (
+        output.open("w") as file,
+        subprocess.Popen([*command, "--follow"], stdout=file) as follower,
+        s.Client(cluster.urls, timeout=120) as client,
+    ):
+        try:
+            for n in range(3):
+                cluster.fill(2)
+                cluster.kill(n)
+                client.send(s.refund("early", "0.01").with_id(f"without-{n}"))
+                eventually(lambda n=n: f'"without-{n}"' in output.read_text())
+                cluster.restart(n)
+            stop(cluster)
+            follower.send_signal(signal.SIGINT)
+            assert follower.wait(60) == 0
+        finally:
+            follower.kill()
+    assert len(cluster.files("log")) > 4
+    later = audit(*command[1:], "--committed-only")
+    assert [json.loads(line) for line in output.read_text().splitlines()] == later
+
+
+def test_follow_shows_a_single_nodes_payment_and_ends_after_a_restore(start, tmp_path):
+    cluster = start(1, "time.kernel=false")
+    cluster.pay("kept")
+    cluster.back_up()
+    output = tmp_path / "followed"
+    command = [AUDIT, "timeline", *directories(cluster), "--follow", "--last=1"]
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as follower:
+        try:
+            cluster.pay("lost")
+            eventually(lambda: "lost" in output.read_text())
+            cluster.replace(restores=True)
+            assert follower.wait(60) == 2
+        finally:
+            follower.kill()

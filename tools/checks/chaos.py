@@ -11,6 +11,7 @@ the nodes run.
 This script records which payments were acknowledged, independently of the nodes. At the end each of
 them must be in the log files exactly once, and `syncpay-audit verify` must find no fault and no
 difference between the nodes. Four more clients make all other operations (chaos_operations.py).
+The output of `timeline --follow` must equal the timeline that is made afterwards (chaos_follow.py).
 With --readers, a stream and two relays must arrive at the cluster's balances (chaos_readers.py),
 and must stop after the cluster is restored from an older backup.
 
@@ -37,6 +38,7 @@ from pathlib import Path
 
 import chaos_operations
 import chaos_readers
+from chaos_follow import FollowedTimeline
 from node_process import NodeProcess, flattened
 from slow_flush import SlowDisks
 
@@ -622,6 +624,8 @@ class Chaos:
         if not self.wait(30):
             self.fail("the cluster did not start")
             return
+        self.followed = FollowedTimeline(
+            f"{self.bin}/syncpay-audit", [node.data for node in self.members()], Path(self.directory))
         clients = [threading.Thread(target=self.pay, args=(client,), daemon=True) for client in range(8)]
         self.lastAnswer = time.monotonic()
         self.customers = [
@@ -653,11 +657,15 @@ class Chaos:
         for node in self.members():
             node.end(signal.SIGTERM)
         self.judge()
+        if problem := self.followed.problem():
+            self.fail(problem)
         if self.readers and not self.failures:
             self.restore()
 
     def clean(self):
         self.isPaying = False
+        if self.followed:
+            self.followed.close()
         if self.readers:
             self.readers.close()
         for node in self.nodes.values():

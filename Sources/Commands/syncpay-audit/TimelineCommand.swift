@@ -2,11 +2,15 @@ import ArgumentParser
 import TerminalKit
 import Audit
 import Books
+import Buckets
 import Bytes
 import ClockAudit
 import CommandKit
+import Glibc
+import HostFiles
 import HybridTime
 import LedgerRecords
+import Synchronization
 
 /// `syncpay-audit timeline`.
 struct TimelineCommand: ParsableCommand {
@@ -70,6 +74,9 @@ struct TimelineCommand: ParsableCommand {
       """)
   var certain = false
 
+  @Flag(help: "Go on with the committed events of running nodes, until you interrupt it.")
+  var follow: Bool = false
+
   @Flag(help: "Omit events that are not certainly committed.")
   var committedOnly = false
 
@@ -90,6 +97,14 @@ struct TimelineCommand: ParsableCommand {
     guard !journals || order != .log else {
       throw ValidationError(
         "--journals cannot be used with --order log: journal entries are not in the log.")
+    }
+    guard try !follow || !certain && !journals && options().filter.operations.clauses.isEmpty else {
+      throw ValidationError(
+        "--follow cannot be used with --certain, --journals or a filter that needs a search. It "
+          + "takes --id, --principal, --node, --account and the times.")
+    }
+    guard !follow || !logs.directories.contains(where: BucketURL.isMeant) else {
+      throw ValidationError("--follow needs the data directories of nodes.")
     }
     guard (limit ?? 0) >= 0 else { throw ValidationError("--limit must not be negative.") }
     guard (0...1_000_000).contains(last ?? 0) else {
@@ -124,12 +139,31 @@ struct TimelineCommand: ParsableCommand {
     defer { printNotes(log) }
     try syncpay_audit.run { () throws(AuditError) in
       if let past { options.from = try log.time(beforeEnd: past) }
+      guard !follow else { return try follow(log, options) }
       let summary = try log.writeTimeline(options, to: self.text.writer())
       // If the timeline stopped at its limit, the rest of the log does not matter.
       if !summary.hasMore { try log.requireEnd() }
     }
   }
+
+  /// Follows the logs. A signal ends that with the rows that still wait for their window.
+  private func follow(_ log: AgreedLog<AuditFiles>, _ options: TimelineOptions) throws(AuditError) {
+    _ = Interruption.onEnd {
+      isInterrupted.store(true, ordering: .relaxed)
+      // The process ends by itself meanwhile, unless nobody reads its output.
+      sleep(30)
+    }
+    try log.followTimeline(options, to: text.writer()) {
+      isInterrupted.load(ordering: .relaxed)
+    } wait: {
+      usleep(100_000)
+    } reopen: { () throws(AuditError) in
+      try AgreedLog(logs.directories, in: hostFiles, isInUse: DirectoryLock.isHeld)
+    }
+  }
 }
+
+private let isInterrupted = Atomic(false)
 
 /// Reads a time argument.
 func time(_ text: String) throws -> Int64 {

@@ -19,7 +19,7 @@ package struct ReplayedLedger: ~Copyable {
   init(_ state: consuming LedgerState) { self.state = state }
 
   /// Applies the next batch, and replaces `outcomes` by those of its events.
-  fileprivate mutating func apply(
+  mutating func apply(
     _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: inout [Outcome]
   ) throws(AuditError) {
     outcomes.removeAll(keepingCapacity: true)

@@ -343,6 +343,21 @@ struct TimelinePass<Files: LogFileSystem> {
     try showMerged()
   }
 
+  /// Shows all events so far if the log has only one member. An idle single node writes no batch
+  /// that would end the window.
+  mutating func releaseIfAlone() throws(AuditError) {
+    guard members.count == 1, let batchStamp, options.order != .log else { return }
+    let end: Int64 = position(of: batchStamp)
+    for number in sources.indices {
+      sources[number].reorderer.advance(toNanoseconds: end)
+      try drain(number)
+      merge.advance(
+        source: number + 1, toNanoseconds: sources[number].reorderer.watermarkNanoseconds)
+    }
+    merge.advance(source: 0, toNanoseconds: end)
+    try showMerged()
+  }
+
   private mutating func showMerged() throws(AuditError) {
     while !printer.isFull, let entry = merge.next() {
       while let earlier = late.next(before: entry) { try show(earlier, nil) }

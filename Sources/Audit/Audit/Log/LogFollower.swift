@@ -1,0 +1,128 @@
+import Bytes
+package import Ledger
+import OldPayments
+package import SegmentLog
+
+/// Replays the committed batches of running nodes while their logs grow.
+///
+/// A batch is committed once a later batch of the same log says so. Any node can supply the next
+/// ones, so it does not matter which of them stop, lag or lead.
+package final class LogFollower<Files: LogFileSystem> {
+  package typealias Visit = (BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState)
+    throws(AuditError) -> VisitAction
+
+  private struct Read {
+    let header: BatchHeader
+    let place: LogPlace
+    let records: [UInt8]
+
+    var next: LogPlace {
+      LogPlace(segment: place.segment, offset: place.offset + header.batchByteCount)
+    }
+  }
+
+  /// The bytes that are read at once. The largest batch fits.
+  private static var pieceByteCount: Int { 2 * SegmentFormat.batchByteCountMax }
+
+  private let logs: GrowingLogs<Files>
+  private var ledger: ReplayedLedger
+  private var outcomes: [Outcome] = []
+  private var opener = BatchOpener()
+  /// The last batch that was applied.
+  private var last: Read?
+
+  /// Prepares to follow the directories of `log` from their first batch on.
+  package init(_ log: AgreedLog<Files>, listing: EntryListing) throws(AuditError) {
+    try log.requireBeginning()
+    logs = GrowingLogs(log.surveys.map(\.source.log), in: log.files)
+    ledger = ReplayedLedger(
+      LedgerState(for: log.lastSequence.rawValue, of: logs.history, in: log.files, isPartial: true))
+    ledger.state.listing = listing
+  }
+
+  /// Applies some new committed batches, and returns whether there were any. Throws if no log has
+  /// the last applied batch any more, as after a restore.
+  package func advance(_ visit: Visit) throws(AuditError) -> Bool {
+    var hasAdvanced: Bool = false
+    for directory in logs.directories {
+      if try advance(in: directory, committed: .zero, visit) { hasAdvanced = true }
+    }
+    guard !hasAdvanced, let last,
+      !logs.directories.contains(where: {
+        logs.header(at: last.place, in: $0)?.hash == last.header.hash
+      })
+    else { return hasAdvanced }
+    throw .unreadable(
+      index: last.header.index,
+      places: logs.directories.map { "\($0) no longer has it, so it was restored or removed" })
+  }
+
+  /// Applies the rest of the batches that `log`, which was opened since, proves committed.
+  package func finish(with log: AgreedLog<Files>, _ visit: Visit) throws(AuditError) {
+    while ledger.index < log.committed,
+      try advance(in: log.base.source.log, committed: log.committed, visit)
+    {}
+  }
+
+  private func advance(
+    in directory: String, committed known: LogIndex, _ visit: Visit
+  ) throws(AuditError) -> Bool {
+    var ahead: [Read] = []
+    var committed: LogIndex = known
+    repeat {
+      let piece: [Read] = try read(after: ahead.last ?? last, in: directory)
+      guard !piece.isEmpty else { break }
+      ahead += piece
+      committed = piece.reduce(committed) { max($0, $1.header.commit) }
+    } while committed <= ledger.index
+    let before: LogIndex = ledger.index
+    for batch in ahead where batch.header.index <= committed {
+      let records: [UInt8] = batch.records
+      logs.note(batch.header, at: batch.place)
+      try ledger.apply(batch.header, records.span.bytes, &outcomes)
+      last = batch
+      guard try visit(batch.header, records.span.bytes, outcomes, ledger.state) == .proceed else {
+        break
+      }
+    }
+    return ledger.index > before
+  }
+
+  /// Returns some whole batches that continue `previous`, in its segment or in the next one.
+  private func read(after previous: Read?, in directory: String) throws(AuditError) -> [Read] {
+    let index: LogIndex = previous?.header.index.next ?? LogIndex(1)
+    var hash: Digest256 = previous?.header.hash ?? .zero
+    for start in [previous?.next, LogPlace(segment: SegmentID(index))].compactMap(\.self) {
+      let bytes: [UInt8] = logs.bytes(at: start, count: Self.pieceByteCount, in: directory)
+      var found: [Read] = []
+      var offset: Int = 0
+      while let header = try header(at: offset, in: bytes, of: directory),
+        header.previousHash == hash, header.batchByteCount <= bytes.count - offset
+      {
+        var records: [UInt8] = []
+        let batch: RawSpan = bytes.span.bytes.extracting(droppingFirst: offset)
+        guard (try? opener.openRecords(header, batch: batch, into: &records)) != nil else { break }
+        let place = LogPlace(segment: start.segment, offset: start.offset + offset)
+        found.append(Read(header: header, place: place, records: records))
+        hash = header.hash
+        offset += header.batchByteCount
+      }
+      if !found.isEmpty { return found }
+    }
+    return []
+  }
+
+  /// Returns nil at the end of the batches, and at a write that is not complete.
+  private func header(
+    at offset: Int, in bytes: [UInt8], of directory: String
+  ) throws(AuditError) -> BatchHeader? {
+    do { return try BatchHeader.decode(at: offset, in: bytes.span.bytes) } catch {
+      guard error.isOfNewerVersion else { return nil }
+      throw AuditError(
+        .damaged(
+          segment: last?.place.segment ?? SegmentID(LogIndex(1)), offset: 0,
+          index: ledger.index.next,
+          reason: .batch(error), proof: .wholeFrame), directory: directory)
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package import Audit
+import Bytes
+import Ledger
+package import Reports
+import SegmentLog
+
+extension AgreedLog {
+  /// Writes the timeline of the committed events, and goes on while the logs grow.
+  ///
+  /// `wait` pauses for a tenth of a second whenever there is no new batch. Once `isEnding` returns
+  /// true, `reopen` opens the logs again, for the last batches that are committed.
+  package func followTimeline(
+    _ options: TimelineOptions, to writer: BufferedOutput, isEnding: () -> Bool,
+    wait: () -> Void, reopen: () throws(AuditError) -> AgreedLog
+  ) throws(AuditError) {
+    var pass = TimelinePass<Files>(options, writer)
+    let follower = try LogFollower(self, listing: .stepped)
+    let take: LogFollower<Files>.Visit = { header, records, outcomes, ledger throws(AuditError) in
+      try pass.take(header, records, outcomes, isCommitted: true, of: ledger)
+    }
+    try pass.begin()
+    var idleCount: Int = 0
+    while !pass.summary.hasMore, !isEnding() {
+      idleCount = try follower.advance(take) ? 0 : idleCount + 1
+      guard idleCount > 0 else { continue }
+      if idleCount == Self.idleCountMax { try pass.releaseIfAlone() }
+      try pass.showLastRows()
+      try writing { () throws(OutputError) in try writer.flush() }
+      wait()
+    }
+    if !pass.summary.hasMore { try follower.finish(with: try reopen(), take) }
+    try pass.finish()
+    try writing { () throws(OutputError) in try writer.flush() }
+  }
+
+  /// After so many pauses without a batch, no operation of a single node is still in flight.
+  private static var idleCountMax: Int { 10 }
+}
