@@ -311,6 +311,7 @@ def fill(path):
 
 class Chaos:
     customers = []
+    followed = None
     readers = None
 
     def __init__(self, options):
