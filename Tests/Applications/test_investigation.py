@@ -2,13 +2,23 @@
 
 import csv
 import json
+import shutil
 import signal
 import subprocess
+import tempfile
 
+import pytest
 import syncpay as s
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run
 
 AUDIT = f"{BIN}/syncpay-audit"
+
+
+@pytest.fixture
+def socket():
+    # The path of a socket has at most 107 bytes.
+    with tempfile.TemporaryDirectory() as home:
+        yield f"{home}/socket"
 
 
 def audit(*words, status=0):
@@ -115,3 +125,45 @@ def test_follow_shows_a_single_nodes_payment_and_ends_after_a_restore(start, tmp
             assert follower.wait(60) == 2
         finally:
             follower.kill()
+
+
+def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_path, socket):
+    cluster = start(1, f"admin.socket={socket}")
+    url, [new] = f"--node=unix:{socket}", directories(cluster)
+    opening = {"type": "open_account", "account": "ann", "floor": "0"}
+    operate(cluster.http(), [opening, payment("bank", "ann", "10", transaction_id="kept")])
+    cluster.back_up()
+    lost = [
+        payment("bank", "ann", "100", transaction_id="top-up"),
+        payment("ann", "shop", "50", transaction_id="purchase"),
+        payment("ann", "shop", "99", transaction_id="sweep", balancing="sender"),
+        payment("bank", "bob", "1", transaction_id="reused"),
+        payment("bank", "bob", "2", transaction_id="again"),
+    ]
+    operate(cluster.http(), lost)
+    run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
+    cluster.processes[0].end(signal.SIGTERM)
+    old = shutil.copytree(new, tmp_path / "old")
+    assert audit("diff", old, new)[0]["operations"] == []
+    cluster.replace(restores=True)
+    operate(cluster.http(), [*lost[1:3], lost[3] | {"amount": "3"}, lost[4]])
+    run(f"{BIN}/syncpay", "access", "set", "other", "pay", url)
+    cluster.processes[0].end(signal.SIGTERM)
+    [report] = audit("diff", old, new, status=12)
+    assert {one["transaction_id"]: one["difference"] for one in report["operations"]} == {
+        "top-up": "missing",
+        "purchase": "other_outcome",
+        "sweep": "other_amounts",
+        "reused": "other_contents",
+    }
+    assert report["sent_again"] == 1 and "shop may pay" in report["changes"][0]["text"]
+    assert [report[side]["amounts"][0]["moved"] for side in ("old", "new")] == [211, 13]
+    for format in "table", "csv", "html":
+        assert "top-up" in run(AUDIT, "diff", old, new, "--format", format, status=12)
+    cluster.restart()
+    cluster.replace(restores=True)
+    operate(cluster.http(), lost)
+    run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
+    cluster.processes[0].end(signal.SIGTERM)
+    assert audit("diff", old, new)[0]["sent_again"] == 5
+    run(AUDIT, "diff", old, ROOT / "data/skewed", status=7)

@@ -172,7 +172,8 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
       .matches(of: #/\n\| (\d+) \| (`\w+`)/#).map { "\($0.1) \($0.2)" }
     #expect(listed == AuditStatus.allCases.map { "\($0.rawValue) `\($0)`" })
     #expect(
-      Set(AuditStatus.allCases.map(\.rawValue)) == Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 64]))
+      Set(AuditStatus.allCases.map(\.rawValue))
+        == Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 64]))
   }
 
   @Test func `every field of ledger, statement and replay is in the schema, and no other`() throws {

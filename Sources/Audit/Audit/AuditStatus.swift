@@ -28,6 +28,8 @@ package enum AuditStatus: Int32, CaseIterable, Sendable {
   case notApplied = 10
   /// The claims of a segment are false. That says nothing against the log.
   case falseClaims = 11
+  /// `diff` has listed something that the new history lacks.
+  case lost = 12
   /// The command was called wrongly.
   case usage = 64
 }

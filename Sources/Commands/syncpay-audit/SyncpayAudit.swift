@@ -21,15 +21,16 @@ struct SyncpayAudit: AsyncParsableCommand {
 
       Exit status: 0 correct, 1 corrupted or conflicting, 2 unreadable, 3 truncated, 4 too few \
       signatures, 5 outdated trust policy, 6 signatures not checked, 7 another log, 8 an error \
-      bound is contradicted, 9 written by a newer version, 64 invalid command line. A report that \
-      needs a corrupted batch ends with 2.
+      bound is contradicted, 9 written by a newer version, 12 something was lost, 64 invalid \
+      command line. A report that needs a corrupted batch ends with 2.
       """,
       page: "Outputs"),
     version: "\(Provenance.versionLine) \(CommandLineTool.buildDetails)",
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,
-      FindCommand.self, MeasurementsCommand.self, StatementCommand.self, TrialBalanceCommand.self,
+      FindCommand.self, DiffCommand.self, MeasurementsCommand.self, StatementCommand.self,
+      TrialBalanceCommand.self,
       ExportCommand.self,
       SegmentCommand.self, CheckpointsCommand.self,
     ])
@@ -51,21 +52,25 @@ struct LogArguments: ParsableArguments {
   var directories: [String]
 
   /// Opens the nodes' logs.
-  ///
-  /// `showsProgress` must be false if the report is written while the log is read. Progress is then
-  /// shown only if the report goes to a file.
   func open(showsProgress: Bool = true) throws -> AgreedLog<AuditFiles> {
-    for directory in directories { try attach(directory) }
-    let log = try run { () throws(AuditError) in
-      try AgreedLog(
-        directories, in: hostFiles, isInUse: DirectoryLock.isHeld,
-        meter: Terminal.meter("surveyed"))
-    }
-    Terminal.endProgress()
-    if log.isSandbox { noteSandbox() }
-    if showsProgress || Terminal.isOutputAFile { log.meter = Terminal.meter() }
-    return log
+    try openLogs(directories, showsProgress: showsProgress)
   }
+}
+
+/// Opens the logs of some nodes.
+///
+/// `showsProgress` must be false if the report is written while the log is read. Progress is then
+/// shown only if the report goes to a file.
+func openLogs(_ directories: [String], showsProgress: Bool = true) throws -> AgreedLog<AuditFiles> {
+  for directory in directories { try attach(directory) }
+  let log = try run { () throws(AuditError) in
+    try AgreedLog(
+      directories, in: hostFiles, isInUse: DirectoryLock.isHeld, meter: Terminal.meter("surveyed"))
+  }
+  Terminal.endProgress()
+  if log.isSandbox { noteSandbox() }
+  if showsProgress || Terminal.isOutputAFile { log.meter = Terminal.meter() }
+  return log
 }
 
 /// How a report is written.
