@@ -42,6 +42,48 @@ def stop(cluster):
         process.end(signal.SIGTERM)
 
 
+def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
+    node = guarded()
+    shop = node.client("shop", "pay", "capture")
+    sent = [
+        payment("ann", "shop", "80", type="hold", transaction_id="order"),
+        payment("bank", "bob", "1", transaction_id="unrelated"),
+        {"type": "capture", "hold": "order", "amount": "60", "transaction_id": "sale"},
+        {"type": "refund", "payment": "sale", "amount": "70", "transaction_id": "too-much"},
+        {"type": "refund", "payment": "sale", "amount": "15", "transaction_id": "back"},
+    ]
+    operate(shop, sent)
+    stop(node.cluster)
+    [report] = audit("explain", *directories(node.cluster), "--id=sale")
+    operation = report["operation"]
+    assert (operation["principal"], operation["outcome"]) == ("shop", "applied")
+    assert [(one["account"], one["amount"]) for one in operation["entries"]] == [
+        ("ann", -60),
+        ("shop", 60),
+    ]
+    related = [(one["relation"], one["event"]["transaction_id"]) for one in report["related"]]
+    assert related == [("original", "order"), ("related", "too-much"), ("related", "back")]
+    [report] = audit("explain", *directories(node.cluster), "--id=too-much")
+    assert report["operation"]["reason"] and len(report["related"]) == 3
+    for format in "table", "csv", "html":
+        assert "back" in run(AUDIT, "explain", *directories(node.cluster), "--id=order", "--format", format)
+    assert audit("explain", *directories(node.cluster), "--id=nothing")[0]["operation"] is None
+
+
+def test_explain_names_the_wrong_clock_and_the_refusals(start):
+    [report] = audit("explain", ROOT / "data/skewed", "--id=order-ann")
+    assert "Node 2's system clock was fast" in report["clocks"][0]
+    cluster = start(3)
+    cluster.pay("first")
+    cluster.kill(1)
+    cluster.kill(2)
+    eventually(lambda: cluster.ask("/readyz").json().get("code") == "no_majority")
+    cluster.http().post("/v1/payments", json=payment("a", "b", transaction_id="refused"))
+    cluster.processes[0].end(signal.SIGTERM)
+    [report] = audit("explain", *directories(cluster), "--id=refused")
+    assert report["operation"] is None and [one["node"] for one in report["refusals"]] == [1]
+
+
 def test_timeline_and_find_have_the_same_filters(guarded):
     node = guarded()
     for name in "ann", "bob":
@@ -166,4 +208,4 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
     run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
     cluster.processes[0].end(signal.SIGTERM)
     assert audit("diff", old, new)[0]["sent_again"] == 5
-    run(AUDIT, "diff", old, ROOT / "data/skewed", status=7)
+    assert "no event in common" in run(AUDIT, "diff", old, ROOT / "data/skewed", status=12)

@@ -51,7 +51,7 @@ def test_every_report_satisfies_its_schema(start, tmp_path):
         ("trial-balance --depth=1", log), ("trial-balance --through=2020-01-02", log),
         (f"statement {period}", log), (f"statement {period} --dates=value", log),
         ("verify-receipt receipt --policy=policy", []),
-        ("diff", [*log, *log]),
+        ("diff", [*log, *log]), ("explain --id=order-ann", [ROOT / "data/skewed"]),
         ("consistency old proof --policy=policy", []),
     ]:  # fmt: skip
         command = [f"{BIN}/syncpay-audit", *line.split(), *inputs, "--format=json"]

@@ -29,7 +29,8 @@ struct SyncpayAudit: AsyncParsableCommand {
     subcommands: [
       TimelineCommand.self, LedgerCommand.self, SkewCommand.self, VerifyCommand.self,
       VerifyReceiptCommand.self, ConsistencyCommand.self, ReplayCommand.self, ArchiveCommand.self,
-      FindCommand.self, DiffCommand.self, MeasurementsCommand.self, StatementCommand.self,
+      FindCommand.self, ExplainCommand.self, DiffCommand.self, MeasurementsCommand.self,
+      StatementCommand.self,
       TrialBalanceCommand.self,
       ExportCommand.self,
       SegmentCommand.self, CheckpointsCommand.self,

@@ -2,8 +2,8 @@ import LedgerRecords
 import Books
 import Bytes
 import HybridTime
-import Ledger
-import PlainText
+package import Ledger
+package import PlainText
 import Reports
 import SegmentLog
 
@@ -276,7 +276,7 @@ extension BookEntry {
 
 extension PaymentMoment {
   /// The JSON members of the interval.
-  var json: JSONMembers {
+  package var json: JSONMembers {
     [
       "earliest": earliest.map(TimeText.exact), "latest": latest.map(TimeText.exact),
       "latest_by": proof.rawValue,

@@ -75,14 +75,17 @@ struct ClockEpisode: Sendable {
   }
 
   /// The episode and its cost, in one line.
-  var sentence: String {
+  var sentence: String { finding + costSentence }
+
+  /// The episode without its cost.
+  var finding: String {
     let (least, most) = (errors.lowerBound, errors.upperBound)
     let worst: String =
       most - least > least / 10 ? ", and by \(ReportText.duration(most)) at its worst" : ""
     return "Node \(node.rawValue)'s system clock was \(isFast ? "fast" : "slow") from "
       + "\(ReportText.time(times.lowerBound)) to \(ReportText.time(times.upperBound)), by at least "
       + "\(ReportText.duration(least)) against \(reference == .external ? "true" : "cluster") time"
-      + "\(worst).\(costSentence)"
+      + "\(worst)."
   }
 
   private var costSentence: String {
