@@ -5,6 +5,6 @@ set -euo pipefail
 
 # shellcheck source=tools/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
-# The last one is the drifting clock of "syncpay demo live".
+# The last one is the node with a wrong clock.
 build_programs quick syncpayd syncpay syncpay-audit syncpayd-wrong-clock
 exec "$BIN/syncpay" demo quick "$@"

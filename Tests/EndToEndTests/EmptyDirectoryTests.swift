@@ -19,7 +19,9 @@ extension EndToEnd {
     func `the demo passes`(flags: String, count: Int) throws {
       let demo = try bash("syncpay demo quick --payments 600 --clients 10 \(flags); ls run/demo")
       #expect(demo.status == 0 && demo.output.contains("checks passed"), "\(demo)")
-      #expect(demo.lines.count < 50 + 5 * count && !demo.output.contains("digest"), "\(demo)")
+      #expect(demo.lines.count < 60 + 5 * count && !demo.output.contains("digest"), "\(demo)")
+      let shown = ["system clock was fast from", "corrected time", "events from its LZ4 segments"]
+      #expect(count == 1 || shown.allSatisfy(demo.output.contains), "\(demo)")
       let isNamed = demo.output.contains("This is a \(BuildMode.current) build")
       #expect(isNamed == (BuildMode.current != .release), "\(demo)")
       #expect(demo.lines.count { $0.wholeMatch(of: #/node\d/#) != nil } == count, "\(demo)")

@@ -19,6 +19,8 @@ package struct LoopbackCluster: Sendable {
   package let daemon: String
   /// Further arguments of the nodes.
   package var flags: [String] = []
+  /// Further arguments of single nodes, by their names.
+  package var ownFlags: [String: [String]] = [:]
   /// The whole environment of a node, by its name. Other nodes get that of this process.
   package var environments: [String: [String: String]] = [:]
   /// Whether this command alone starts the nodes. They then stay in its session, where the kernel
@@ -73,6 +75,7 @@ package struct LoopbackCluster: Sendable {
 
   private func arguments(_ file: NodeFile) -> [String] {
     ["--config", Files.absolute(file.path), "--set", Self.dataSetting(file)] + flags
+      + ownFlags[file.name, default: []]
   }
 
   /// Throws if the node is running.

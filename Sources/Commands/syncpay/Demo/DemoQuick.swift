@@ -23,6 +23,7 @@ struct DemoQuick: OperatorCommand {
       it with syncpay-audit. The exit code is 0 only if no acknowledged payment was lost and every \
       check passed.
 
+      If syncpayd-wrong-clock is next to this command, the first node's clock is 250 ms fast. \
       With one node, nobody can take over: it is started again while the clients retry.
       """,
       page: "Start"))
@@ -55,8 +56,7 @@ struct DemoQuick: OperatorCommand {
   }
 
   func perform() async throws {
-    let cluster = try FreshCluster.prepare(
-      from: source.fresh(in: directory), in: directory, daemon: daemon)
+    let cluster: LoopbackCluster = try prepare()
     // The nodes run in their own sessions and would keep running after an interrupted demo.
     Terminal.cleanUp.withLock { $0 = cluster.killAll }
     let interruption = Interruption.onEnd {
@@ -84,6 +84,21 @@ struct DemoQuick: OperatorCommand {
     try narrator.finish()
   }
 
+  /// The first node gets a wrong clock, if the other nodes can outvote it.
+  private func prepare() throws -> LoopbackCluster {
+    let files: [NodeFile] = try source.fresh(in: directory)
+    let distorting: String = Files.sibling("syncpayd-wrong-clock")
+    guard daemon == nil, files.count >= 3, Files.mayExist(distorting) else {
+      return try FreshCluster.prepare(from: files, in: directory, daemon: daemon)
+    }
+    var cluster: LoopbackCluster = try FreshCluster.prepare(
+      from: files, in: directory, daemon: distorting)
+    // The kernel would call the distorted clock right.
+    cluster.flags = ["--set", "time.kernel=false"]
+    cluster.ownFlags[files[0].name] = ["--clock-offset=\(DemoAudit.offsetMilliseconds)"]
+    return cluster
+  }
+
   private func show(_ stage: DemoStage, _ narrator: Narrator) async throws {
     let files = stage.cluster.files
     try await startNodes(stage, narrator)
@@ -103,6 +118,7 @@ struct DemoQuick: OperatorCommand {
       _ = try stage.cluster.launch(killed)
       narrator.check(
         await stage.caughtUp(files), "all \(files.count) nodes have applied the same log")
+      stage.describeRecovery(of: killed, narrator)
       try await stage.checkNothingLost(report, load: load, on: [killed], narrator)
     }
     let ledger = try await stage.checkLedgers(files, narrator)
@@ -114,7 +130,10 @@ struct DemoQuick: OperatorCommand {
     narrator.check(
       forced.isEmpty,
       forced.isEmpty ? "all nodes stopped within 10 s" : "had to be killed: \(names)")
-    try await auditData(files, ledger, narrator)
+    var tool: AuditTool = audit.tool
+    tool.showsReports = verbose
+    try await DemoAudit(tool: tool, files: files, hasWrongClock: !stage.cluster.ownFlags.isEmpty)
+      .show(ledger, narrator)
   }
 
   private func startNodes(_ stage: DemoStage, _ narrator: Narrator) async throws {
@@ -133,6 +152,11 @@ struct DemoQuick: OperatorCommand {
       leader != nil,
       "\(leader?.name ?? "-") is the leader of term \(leader?.term ?? 0), after \(seconds) s"
     )
+    guard !stage.cluster.ownFlags.isEmpty else { return }
+    narrator.check(
+      await stage.haveMeasuredClocks(),
+      "\(files[0].name)'s system clock is \(DemoAudit.offsetMilliseconds) ms fast, and the nodes "
+        + "have measured their clocks")
   }
 
   private func payThroughEveryNode(_ stage: DemoStage, _ narrator: Narrator) async throws {
@@ -200,39 +224,5 @@ struct DemoQuick: OperatorCommand {
       report.acknowledged.count > before,
       "the \(isNeeded ? "cluster" : "survivors") continued to accept payments")
     return (report, load, isNeeded ? nil : leader)
-  }
-
-  private func auditData(
-    _ files: [NodeFile], _ ledger: LedgerTotals, _ narrator: Narrator
-  ) async throws {
-    var tool = audit.tool
-    tool.showsReports = verbose
-    let directories = files.map(\.dataDirectory)
-    narrator.begin("Audit the log files without any running node.")
-    try await tool.check(
-      "timeline", directories, options: ["--limit", "8"], showsLast: 12,
-      "timeline: the nodes' logs were merged into one order by time", narrator)
-    try await tool.check(
-      "ledger", directories, showsLast: 15, "ledger: all balances were rebuilt from the log files",
-      narrator)
-    let rebuilt = try await tool.ledger(directories)
-    narrator.check(rebuilt == ledger, "ledger: they equal the balances that the nodes reported")
-    try await tool.check(
-      "skew", directories, first: 8,
-      "skew: the error of each node's clock was measured from the logs", narrator)
-    try await tool.check(
-      "verify", directories, showsLast: 12,
-      "verify: every hash is correct, and the nodes' logs agree", narrator)
-    if verbose {
-      narrator.say("Each digest is that of a log's last index, so longer logs have other digests.")
-    }
-    // The wallet's top-up went through the first node, and its hold through the last.
-    let supposed: [String] = ["--what-if=\(files[0].id)=+250ms", "--effects=raw", "--format=json"]
-    let output: String = try await tool.run(["skew"] + directories + supposed).output
-    let cost: String? =
-      (try? JSONDocument(parsing: output))?["operations"]?["effects"]?["sentence"]?.text
-    narrator.check(
-      cost != nil, "what if the first node's clock were 250 ms fast, and not corrected?")
-    if let result = cost?.split(separator: ", ", maxSplits: 1).last { narrator.say("  " + result) }
   }
 }
