@@ -54,7 +54,8 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
     ]
     operate(shop, sent)
     stop(node.cluster)
-    [report] = audit("explain", *directories(node.cluster), "--id=sale")
+    [data] = directories(node.cluster)
+    [report] = audit("explain", data, "--id=sale")
     operation = report["operation"]
     assert (operation["principal"], operation["outcome"]) == ("shop", "applied")
     assert [(one["account"], one["amount"]) for one in operation["entries"]] == [
@@ -63,11 +64,11 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
     ]
     related = [(one["relation"], one["event"]["transaction_id"]) for one in report["related"]]
     assert related == [("original", "order"), ("related", "too-much"), ("related", "back")]
-    [report] = audit("explain", *directories(node.cluster), "--id=too-much")
+    [report] = audit("explain", data, "--id=too-much")
     assert report["operation"]["reason"] and len(report["related"]) == 3
     for format in "table", "csv", "html":
-        assert "back" in run(AUDIT, "explain", *directories(node.cluster), "--id=order", "--format", format)
-    assert audit("explain", *directories(node.cluster), "--id=nothing")[0]["operation"] is None
+        assert "back" in run(AUDIT, "explain", data, "--id=order", "--format", format)
+    assert audit("explain", data, "--id=nothing")[0]["operation"] is None
 
 
 def test_explain_names_the_wrong_clock_and_the_refusals(start):
@@ -93,6 +94,7 @@ def test_timeline_and_find_have_the_same_filters(guarded):
         ]
         operate(node.client(name, "pay"), sent)
     stop(node.cluster)
+    [data] = directories(node.cluster)
     for words, expected in [
         (["--principal=bob"], ["bob-1", "bob-2"]),
         (["--principal=ann", "--type=hold"], ["ann-2"]),
@@ -101,10 +103,10 @@ def test_timeline_and_find_have_the_same_filters(guarded):
         (["--id=bob-2", "--principal=ann"], []),
     ]:
         for command in "timeline", "find":
-            assert ids(audit(command, *directories(node.cluster), *words)) == expected, (command, words)
+            assert ids(audit(command, data, *words)) == expected, (command, words)
     for command in "timeline", "find":
-        assert ", by bob" in run(AUDIT, command, *directories(node.cluster), "--id=bob-1")
-        text = run(AUDIT, command, *directories(node.cluster), "--id=bob-1", "--format=csv")
+        assert ", by bob" in run(AUDIT, command, data, "--id=bob-1")
+        text = run(AUDIT, command, data, "--id=bob-1", "--format=csv")
         assert next(csv.DictReader(text.splitlines()))["principal"] == "bob"
 
 

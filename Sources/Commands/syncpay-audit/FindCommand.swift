@@ -19,7 +19,8 @@ struct FindCommand: ParsableCommand {
       outcomes. --id lists the deciding request first, then its retries. --time finds the first \
       event at or after that time.
 
-      Any other filter, and any combination, replays the committed log, and finds what `syncpay find` would find. \
+      Any other filter, and any combination, replays the committed log, and finds what \
+      `syncpay find` would find. \
       \(SearchOptions.discussion)
       """,
       page: "Audit"))
@@ -65,7 +66,8 @@ struct FindCommand: ParsableCommand {
 
   private func search() throws -> SearchReport {
     guard let subject = try subject() else {
-      let (log, filter) = (try logs.open(), try filters.filter)
+      let log: AgreedLog<AuditFiles> = try logs.open()
+      let filter: EventFilter = try filters.filter
       defer { Terminal.endProgress() }
       return try syncpay_audit.run { () throws(AuditError) in
         try SearchReport(of: log, matching: filter, limit: limit, newestFirst: newestFirst)

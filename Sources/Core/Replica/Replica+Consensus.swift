@@ -115,7 +115,7 @@ extension Replica {
     send(request, batches, to: peer, into: &effects)
   }
 
-  /// Sends as many of the request's first batches as fit into one append, and tells consensus. If
+  /// Sends as many of the request's first batches as fit into one append, and reports that. If
   /// none could be read, the append counts as lost.
   mutating func send(
     _ request: AppendRequest, _ batches: [Batch], to peer: NodeID,

@@ -78,13 +78,10 @@ package struct LogDifference: Sendable {
     from log: AgreedLog<some LogFileSystem>, after shared: LogIndex
   ) throws(AuditError) {
     let committed: LogIndex = log.committed
-    var (operations, changes) = ([Loss](), [Loss]())
     try log.forEachDecision(after: shared, through: log.lastIndex) { event in
       let loss = Loss(old: event, isPending: event.index > committed)
       if event.operation == nil { changes.append(loss) } else { operations.append(loss) }
     }
-    self.operations = operations
-    self.changes = changes
   }
 
   private mutating func compare(
@@ -94,7 +91,6 @@ package struct LogDifference: Sendable {
     for (place, loss) in operations.enumerated() {
       if let id = loss.old.operation?.id { places[id] = place }
     }
-    var (operations, changes) = (operations, changes)
     try log.forEachDecision(after: shared, through: log.committed) { event in
       if let id = event.operation?.id {
         if let place = places[id] { operations[place].new = event }
@@ -102,9 +98,8 @@ package struct LogDifference: Sendable {
         changes.remove(at: place)
       }
     }
-    self.operations = operations.filter { $0.kind != nil }
-    self.changes = changes
-    repeatedCount = operations.count - self.operations.count
+    repeatedCount = operations.count { $0.kind == nil }
+    operations.removeAll { $0.kind == nil }
   }
 }
 

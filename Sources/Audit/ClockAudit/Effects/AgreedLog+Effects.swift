@@ -91,7 +91,8 @@ extension AgreedLog {
     let end: Int64 = try withBatch(scope.last) { header, _ in header.correctedMax }
     let supposed: Int64 = options.whatIf.map { $0.errorMax(after: end.minus(start)) }.max() ?? 0
     func span(_ stamp: Stamp) -> ClosedRange<Int64> {
-      let (one, other) = (stamp.correctedNanoseconds, stamp.time(order))
+      let one: Int64 = stamp.correctedNanoseconds
+      let other: Int64 = stamp.time(order)
       return (min(one, other)...max(one, other)).widened(by: supposed)
     }
     // First where the period's operations move to, then all operations that they meet there.

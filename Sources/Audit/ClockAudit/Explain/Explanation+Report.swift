@@ -17,7 +17,8 @@ extension Explanation: Report {
         "The log has no operation with the id \(id.text), so it was not applied up to its end."
       ]
     }
-    let (stamp, reading) = (event.stamp, event.stamp.reading)
+    let stamp: Stamp = event.stamp
+    let reading: ClockReading = stamp.reading
     let sender: String = event.operation?.principal ?? "A client without a principal"
     let reason: String = event.outcome.rejection.map { ": \($0.reason)" } ?? ""
     var lines: [String] = [
@@ -121,7 +122,8 @@ extension Explanation: Report {
     let read: String =
       journalCount == 0
       ? "Not checked: no journal was given."
-      : "\(ReportText.count(refusals.count, "refusal")) in \(ReportText.count(journalCount, "journal")). "
+      : "\(ReportText.count(refusals.count, "refusal")) in "
+        + "\(ReportText.count(journalCount, "journal")). "
         + "A node does not name the ids of a refused batch request."
     return ReportSection(
       "Refusals", [read], [("time", .left), ("node", .right), ("reason", .left)],

@@ -79,7 +79,8 @@ struct ClockEpisode: Sendable {
 
   /// The episode without its cost.
   var finding: String {
-    let (least, most) = (errors.lowerBound, errors.upperBound)
+    let least: Int64 = errors.lowerBound
+    let most: Int64 = errors.upperBound
     let worst: String =
       most - least > least / 10 ? ", and by \(ReportText.duration(most)) at its worst" : ""
     return "Node \(node.rawValue)'s system clock was \(isFast ? "fast" : "slow") from "
