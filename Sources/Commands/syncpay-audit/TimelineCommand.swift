@@ -74,7 +74,7 @@ struct TimelineCommand: ParsableCommand {
       """)
   var certain = false
 
-  @Flag(help: "Go on with the committed events of running nodes, until you interrupt it.")
+  @Flag(help: "Continue with the committed events of running nodes, until you interrupt it.")
   var follow: Bool = false
 
   @Flag(help: "Omit events that are not certainly committed.")

@@ -78,17 +78,26 @@ extension AgreedLog {
       return !newestFirst && found.count >= limit && !annotations.isWaiting ? .stop : .proceed
     }
     if newestFirst || found.count < limit { try requireEnd() }
-    let referenced: Originals = try self.originals(
-      through: undecided.last?.event.sequence ?? .zero,
-      named: { _ in undecided.flatMap(\.decided.attemptedNames) })
-    for (given, event) in undecided {
-      var decided: DecidedOperation = given
-      decided.takeAttempts(from: referenced, raisedToLevel8: end.state.cluster.raisedToLevel8)
-      if filter.matches(decided, originals) { found.append(event) }
-    }
+    found += try decide(undecided, end.state) { filter.matches($0, originals) }
     found += annotations.found.filter { $0.matches(wanted) }
     found.sort { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
     return Array(found.prefix(limit))
+  }
+
+  /// Returns the events that match once they have the accounts of what they refer to.
+  private func decide(
+    _ undecided: [(decided: DecidedOperation, event: FoundEvent)], _ ledger: borrowing LedgerState,
+    matches: (DecidedOperation) -> Bool
+  ) throws(AuditError) -> [FoundEvent] {
+    let referenced: Originals = try originals(
+      through: undecided.last?.event.sequence ?? .zero,
+      named: { _ in undecided.flatMap(\.decided.attemptedNames) })
+    let raised = ledger.cluster.raisedToLevel8
+    return undecided.compactMap { given, event in
+      var decided: DecidedOperation = given
+      decided.takeAttempts(from: referenced, raisedToLevel8: raised)
+      return matches(decided) ? event : nil
+    }
   }
 
   /// Replays the log up to the last of some events, and gives them their outcomes and steps. The

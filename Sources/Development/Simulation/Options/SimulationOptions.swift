@@ -265,10 +265,7 @@ package struct SimulationOptions: Sendable {
     case .slowLeaderResigns: useOnly(.slowDisks)
     case .votesSplit: useOnly(.crossingVotes)
     case .backlogRepeated, .bytesUnlimited: useOnly(.slowReturn)
-    case .lateLeaderStays:
-      useOnly(.narrowLeader)
-      // Appends still cross the links within an election timeout.
-      node.heartbeatTicks = 2
+    case .lateLeaderStays: useNarrowLeader()
     case .secondLedger: losesMajority = true
     case .retryConfirmedAlone, .restoreMarkIgnored, .outdatedNodeVotes:
       (losesMajority, restoresMajority) = (false, true)
@@ -334,6 +331,12 @@ package struct SimulationOptions: Sendable {
     activeNanoseconds = 2 * Span.second
     network.transport = .stream
     breakage = wanted
+  }
+
+  /// Heartbeats are so frequent that appends still cross a link which is too narrow for them.
+  private mutating func useNarrowLeader() {
+    useOnly(.narrowLeader)
+    node.heartbeatTicks = 2
   }
 
   /// Settings with which all machines are upgraded soon, while clients ask for the new level.
