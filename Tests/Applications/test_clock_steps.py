@@ -2,6 +2,7 @@
 
 import json
 import signal
+import subprocess
 from datetime import UTC, datetime
 
 from conftest import BIN, eventually, group, operate, payment, run
@@ -35,6 +36,15 @@ def ranges(cluster, time, account="ann"):
     }
 
 
+def statements(cluster, start, end):
+    """Ann's statement, by the node and by the audit."""
+    live = cluster.http().get("/v1/accounts/ann/statement", params={"from": start, "to": end})
+    data = [f"{cluster.directory}/node{n}" for n in range(cluster.count)]
+    words = "--account=ann", f"--from={start}", f"--to={end}", "--format=json"
+    audited = run(f"{BIN}/syncpay-audit", "statement", *data, *words)
+    return live.json(), json.loads(audited.splitlines()[0])
+
+
 def test_a_clock_step_leaves_only_the_time_of_the_wrong_clock_uncertain(start):
     cluster = start(1, "time.kernel=false")
     pay(cluster, "gift", "bank", "ann", "5")
@@ -52,3 +62,21 @@ def test_a_clock_step_leaves_only_the_time_of_the_wrong_clock_uncertain(start):
     assert ranges(cluster, after) == {(75, 75)}
     assert ranges(cluster, "2020-01-01T00:00:00Z") == {(0, 0)}
     assert cluster.http().get("/v1/accounts/ann", params={"at": after}).json()["by_own_clock"]
+
+
+def test_a_statement_counts_the_entries_of_wrong_clocks_at_the_step(start):
+    cluster = start(3, "time.kernel=false")
+    restart(cluster, 3600)
+    eventually(lambda: cluster.ask("/status").json()["clock"]["status"] == "synchronized")
+    during = pay(cluster, "top-up", "bank", "ann", "100")
+    restart(cluster, 0)
+    words = [f"{BIN}/syncpay", "clock", "step", *(f"--node={url}" for url in cluster.urls)]
+    eventually(lambda: b"era 1" in subprocess.run(words, check=False, capture_output=True).stdout)
+    after = pay(cluster, "gift", "bank", "ann", "5")
+    end = pay(cluster, "purchase", "ann", "shop", "30")
+    pay(cluster, "later", "bank", "shop", "1")
+    for statement in statements(cluster, "2020-01-01", during):
+        assert "top-up" in [one["transaction_id"] for one in statement["uncertain"]]
+    for statement in statements(cluster, after, end):
+        balances = [float(statement[side]["balance"]) for side in ("opening", "closing")]
+        assert balances == [105, 75]

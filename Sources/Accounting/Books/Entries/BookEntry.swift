@@ -83,6 +83,17 @@ package struct BookEntry: Sendable {
     (time.earliest, time.latest, timing) = (moment.earliest, moment.latest, (stamp, moment))
   }
 
+  /// Returns the entry with the interval that the whole log proves.
+  package func timed(by model: TimeModel) -> BookEntry {
+    guard let (stamp, own) = timing else { return self }
+    let moment: PaymentMoment = model.moment(of: stamp, batchStamp: own.batchStamp)
+    var entry: BookEntry = self
+    entry.time.earliest = moment.earliest
+    entry.time.latest = moment.latest
+    entry.timing = (stamp, moment)
+    return entry
+  }
+
   /// Creates an entry in the log with its details. `expired` is the hold that an expiry has ended.
   package init(
     _ named: NamedEntry, of operation: ClientOperation?, expired: StepID?, stamp: Stamp,

@@ -82,7 +82,8 @@ package struct Statement: Sendable {
 
   /// Takes the account's next entry, which may lie before or after the period.
   package mutating func take(_ entry: BookEntry) {
-    let (time, earliest, latest) = entry.time
+    let (corrected, earliest, latest) = entry.time
+    let time: Int64 = entry.timing?.moment.limited(corrected) ?? corrected
     let logTime: Int64 = entry.timing?.moment.logTime ?? .min
     let isLate: Bool = Self.isPast(period.upperBound, atLogTime: logTime)
     isOver = isOver || isLate || time >= period.upperBound
@@ -96,7 +97,9 @@ package struct Statement: Sendable {
     {
       hasBackdated = true
     }
-    guard entry.change != 0, !isLate, let latest else { return }
+    // The log's time of a contradicted timestamp may be wrong too.
+    let isContradicted: Bool = entry.timing?.moment.proof == .logOrder
+    guard entry.change != 0, !isLate || isContradicted, let latest else { return }
     let isAstride = [(period.lowerBound, hasBegun), (period.upperBound, isOver)].contains {
       boundary, isAfter in isAfter ? earliest ?? .min < boundary : latest >= boundary
     }

@@ -103,6 +103,7 @@ extension AgreedLog {
     _ visit: (BookEntry, LogIndex) -> VisitAction
   ) throws(AuditError) -> BooksEnd {
     var (time, hybrid): (Int64, Int64) = (0, 0)
+    let model = TimeModel(steps: try eraSteps(through: limit))
     let ledger = try replay(through: limit, listing: .all) { header, records, outcomes, ledger in
       (time, hybrid) = (header.stamp.correctedNanoseconds, header.stamp.hybrid.wallNanoseconds)
       var events = AppliedEvents(records, outcomes)
@@ -113,7 +114,7 @@ extension AgreedLog {
         for named in entries where name == nil || named.account.name == name {
           let entry = BookEntry(
             named, of: operation, expired: event.expiredHold(in: records),
-            stamp: stamp, PaymentMoment(stamp, batchStamp: header.stamp))
+            stamp: stamp, model.moment(of: stamp, batchStamp: header.stamp))
           if case .stop = visit(entry, header.index) { return .stop }
         }
       }

@@ -237,7 +237,7 @@ package struct LedgerTimes: Sendable {
   /// Divides all events into ranges, each with whether its operations are certainly before or after
   /// `time`, or nil if they may differ.
   package func ranges(
-    at time: Int64, by model: TimeModel = TimeModel()
+    at time: Int64, by model: TimeModel
   ) throws(DerivedFileProblem) -> [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] {
     var ranges: [(events: ClosedRange<EventSequence>, is: MomentCertainty?)] = []
     func take(_ stretch: TimeStretch) {

@@ -33,9 +33,15 @@ package struct PaymentMoment: Hashable, Sendable {
   /// The timestamp with which the leader closed the payment's batch.
   package let batchStamp: Stamp
 
-  /// The hybrid time of the payment's batch, in nanoseconds since 1970. Within an era it never goes
-  /// back.
-  package var logTime: Int64 { batchStamp.hybrid.wallNanoseconds }
+  /// The corrected time of a later step of the log's time, if that discredits its timestamps.
+  var steppedAt: Int64?
+
+  /// The hybrid time of the payment's batch, in nanoseconds since 1970, but not after such a step.
+  /// Within an era it never goes back.
+  package var logTime: Int64 { limited(batchStamp.hybrid.wallNanoseconds) }
+
+  /// A time by the payment's clocks, but not after a step that came later in the log.
+  package func limited(_ time: Int64) -> Int64 { min(time, steppedAt ?? .max) }
 
   /// Creates the moment of a payment with `stamp` in a batch that was closed at `batchStamp`.
   package init(_ stamp: Stamp, batchStamp: Stamp) {

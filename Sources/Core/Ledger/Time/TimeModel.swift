@@ -156,8 +156,9 @@ package struct TimeModel: Sendable {
   /// When an event was received.
   package func moment(of stamp: Stamp, batchStamp: Stamp) -> PaymentMoment {
     var moment: PaymentMoment = momentInEra(of: stamp, batchStamp: batchStamp)
-    guard moment.latest != nil else { return moment }
     for step in steps where step.discredits(batchStamp) {
+      moment.steppedAt = moment.limited(step.stamp.correctedNanoseconds)
+      guard moment.latest != nil else { continue }
       let limits: (earliest: Int64?, latest: Int64) = limits(of: step)
       moment.earliest = limits.earliest.flatMap { limit in moment.earliest.map { min($0, limit) } }
       moment.latest = moment.latest.map { min($0, limits.latest) }

@@ -111,6 +111,14 @@ extension NodeResources {
     }
   }
 
+  /// Returns what the steps of the log's time say about its timestamps.
+  func modelOfSteps() async throws(HTTPProblem) -> TimeModel {
+    guard let events = try await withLedger({ $0.times?.events }) else { return TimeModel() }
+    return try await readFiles(for: .longRead) { reader in
+      TimeModel(steps: try EraStep.all(in: events) { try reader.stamps(at: $0).batch })
+    }
+  }
+
   /// Responds to a balance request with the parameter `at`.
   func balance(of key: AccountKey, at time: Int64) async throws(HTTPProblem) -> HTTPAnswer {
     try await page { () async throws(HTTPProblem) in
@@ -155,11 +163,8 @@ extension NodeResources {
       while !numbers.isEmpty {
         let found = try await entries(numbers.prefix(Endpoint.statementPartCount), of: key)
         numbers = numbers.dropFirst(found.count)
-        for item in found {
-          let moment: PaymentMoment? = item.timing.map {
-            model.moment(of: $0.stamp, batchStamp: $0.moment.batchStamp)
-          }
-          let certainty: MomentCertainty = moment?.certainty(at: time) ?? .undatable
+        for item in found.map({ $0.timed(by: model) }) {
+          let certainty: MomentCertainty = item.timing?.moment.certainty(at: time) ?? .undatable
           balance.add(item, certainty)
           if certainty == .astride, balance.listed.count < BalanceAtTime.listedCountMax {
             balance.listed.append(item)

@@ -65,16 +65,17 @@ extension Endpoint {
     }
     // The time is read before the entries, so that they include everything that was logged by then.
     let logTime: Int64 = await Self.logTime(past: period.upperBound, node)
+    let model: TimeModel = try await node.modelOfSteps()
     let (numbers, opening, last) = try await node.budget.run(in: .page) {
       () async throws(HTTPProblem) in
-      try await Self.numbers(of: key, near: period, node)
+      try await Self.numbers(of: key, near: period, by: model, node)
     }
     let isBackdated: Bool = await hasEntry(
       of: key, after: last, datedBefore: period.upperBound, node)
     func read() async throws(HTTPProblem) -> Statement {
       var statement: Statement = Statement(of: key, period: period, opening: opening)
       statement.hasBackdated = isBackdated
-      try await fill(&statement, with: numbers, node)
+      try await fill(&statement, with: numbers, by: model, node)
       statement.finish(at: logTime)
       return statement
     }
@@ -111,12 +112,12 @@ extension Endpoint {
   /// Returns the entries of the period, and those around it whose timestamps reach into it. `last`
   /// is the last event that may have one of them, or nil if the log ends there.
   private static func numbers(
-    of key: AccountKey, near period: Range<Int64>, _ node: NodeResources
+    of key: AccountKey, near period: Range<Int64>, by model: TimeModel, _ node: NodeResources
   ) async throws(HTTPProblem) -> (Range<UInt64>, before: AccountSums, last: EventSequence?) {
     let (times, end) = try await node.withLedger { ($0.times, $0.lastSequence) }
     let (first, last) = try await node.readFiles(for: .longRead) { _ in
-      let before = try times?.ranges(at: max(period.lowerBound, .min + 1) - 1) ?? []
-      let after = try times?.ranges(at: period.upperBound - 1) ?? []
+      let before = try times?.ranges(at: max(period.lowerBound, .min + 1) - 1, by: model) ?? []
+      let after = try times?.ranges(at: period.upperBound - 1, by: model) ?? []
       let starts = [
         try times?.events(from: period.lowerBound, to: nil)?.lowerBound,
         before.first { $0.is != .certain && $0.is != .undatable }?.events.lowerBound,
@@ -124,6 +125,7 @@ extension Endpoint {
       let ends = [
         try times?.events(from: nil, to: period.upperBound)?.upperBound,
         after.last { $0.is != .after && $0.is != .undatable }?.events.upperBound,
+        model.steps.last { $0.stamp.correctedNanoseconds < period.upperBound }?.events.upperBound,
       ]
       let first = starts.compactMap { $0.map { EventSequence($0.rawValue - 1) } }.min() ?? end
       return (first, max(first, ends.compactMap(\.self).max() ?? first))
@@ -149,7 +151,8 @@ extension Endpoint {
   }
 
   private static func fill(
-    _ statement: inout Statement, with all: Range<UInt64>, _ node: NodeResources
+    _ statement: inout Statement, with all: Range<UInt64>, by model: TimeModel,
+    _ node: NodeResources
   ) async throws(HTTPProblem) {
     let key: AccountKey = statement.account
     var (numbers, holds) = (all, OpenHolds())
@@ -157,7 +160,7 @@ extension Endpoint {
       let found = try await node.withOriginalReferences(
         node.entries(numbers.prefix(statementPartCount), of: key))
       numbers = numbers.dropFirst(found.count)
-      for entry in found.map(\.inStatement) {
+      for entry in found.map({ $0.timed(by: model).inStatement }) {
         statement.take(entry)
         if !statement.isOver { holds.take(entry) }
       }
@@ -173,7 +176,7 @@ extension Endpoint {
       var (part, found) = (earlier.suffix(512), [BookEntry]())
       earlier = earlier.dropLast(part.count)
       while !part.isEmpty {
-        let more = try await node.entries(part, of: key).map(\.inStatement)
+        let more = try await node.entries(part, of: key).map { $0.timed(by: model).inStatement }
         (part, found) = (part.dropFirst(more.count), found + more)
       }
       for entry in found.reversed() { holds.take(entry) }
