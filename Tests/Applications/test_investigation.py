@@ -210,4 +210,14 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
     run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
     cluster.processes[0].end(signal.SIGTERM)
     assert audit("diff", old, new)[0]["sent_again"] == 5
+    # An earlier change that is made again undoes a later one.
+    for rules in ("pay", "annotate"), ("annotate", "pay"):
+        cluster.restart()
+        cluster.replace(restores=True)
+        for rule in rules:
+            run(f"{BIN}/syncpay", "access", "set", "shop", rule, url)
+        cluster.processes[0].end(signal.SIGTERM)
+        shutil.copytree(new, tmp_path / rules[-1])
+    [report] = audit("diff", tmp_path / "annotate", tmp_path / "pay", status=12)
+    assert [one["text"] for one in report["changes"]] == ["(access: shop may annotate)"]
     assert "no event in common" in run(AUDIT, "diff", old, ROOT / "data/skewed", status=12)

@@ -12,8 +12,8 @@ struct DiffCommand: ParsableCommand {
       example: "syncpay-audit diff old/node1 data/node1",
       """
       An operation that was sent again is not lost if its contents, outcome and amounts are the \
-      same. The old history's pending batches count too, and only the new one's committed \
-      batches do. The exit status is 0 if nothing is listed, and otherwise 12.
+      same. The old history's pending batches count too. What was sent again counts only \
+      once it is committed. The exit status is 0 if nothing is listed, and otherwise 12.
       """,
       page: "Backups"))
 

@@ -94,19 +94,46 @@ package struct LogDifference: Sendable {
     try log.forEachDecision(after: shared, through: log.committed) { event in
       if let id = event.operation?.id {
         if let place = places[id] { operations[place].new = event }
-      } else if let place = changes.firstIndex(where: { $0.old.isSameChange(as: event) }) {
-        changes.remove(at: place)
+      } else {
+        match(change: event)
       }
     }
+    changes.removeAll { $0.new != nil }
     repeatedCount = operations.count { $0.kind == nil }
     operations.removeAll { $0.kind == nil }
+  }
+
+  /// Notes that the new history has made a change again. That undoes the later ones of the same
+  /// rule or principal, which must then be made once more.
+  private mutating func match(change event: LoggedEvent) {
+    let same: [Int] = changes.indices.filter { changes[$0].old.isSameChange(as: event) }
+    guard let place = same.first(where: { changes[$0].new == nil }) ?? same.last else { return }
+    changes[place].new = event
+    for later in changes.indices[(place + 1)...] where changes[later].old.subject == event.subject {
+      changes[later].new = nil
+    }
   }
 }
 
 extension LoggedEvent {
   /// Whether both make the same change, whoever asked for it.
   fileprivate func isSameChange(as other: LoggedEvent) -> Bool {
-    accessAction == other.accessAction && (accessAction != nil || text == other.text)
+    guard case .access(let one)? = change, case .access(let two)? = other.change else {
+      return text == other.text
+    }
+    return one.action == two.action
+  }
+
+  /// What the change sets.
+  fileprivate var subject: String {
+    if case .policy(let policy)? = change { return policy.key.name }
+    if case .zone? = change { return "zone" }
+    guard case .access(let access)? = change else { return "members" }
+    return switch access.action {
+    case .setRules(let principal, _): "rules of \(principal)"
+    case .addKey(let key): "key \(key.id)"
+    case .removeKey(let id): "key \(id)"
+    }
   }
 }
 

@@ -18,8 +18,8 @@ package struct LoggedEvent: Sendable {
   package let entries: [NamedEntry]
   /// The event in words.
   package let text: String
-  /// The change, if the event is one of permissions or API keys.
-  let accessAction: AccessAction?
+  /// The event, if it changes the cluster.
+  let change: LogEvent?
 
   /// Takes the event that `ledger` has just applied. The ledger must list all entries.
   package init(
@@ -34,8 +34,7 @@ package struct LoggedEvent: Sendable {
     outcome = event.outcome
     entries = ledger.entries(of: event)
     text = (try? event.record.content(in: records).text) ?? ""
-    accessAction =
-      event.record.kind == .access ? try? AccessChange(event.record.body, in: records).action : nil
+    change = operation == nil ? try? LogEvent(event.record, in: records) : nil
   }
 
   /// What the event has moved, and how it has changed what is reserved, in minor units.
