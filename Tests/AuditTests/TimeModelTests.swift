@@ -138,6 +138,27 @@ import Testing
     #expect(report.allPairs.reversed == 0 && report.summary[1].contains("began era 1"))
   }
 
+  @Test func `a step blames no system clock for the error of its time server`() throws {
+    var log = TrueLog(seed: 6)
+    for node in 0..<3 {
+      (log.clocks[node].offset, log.clocks[node].drift) = (-3600 * Self.second, 0)
+    }
+    try log.set([0, 1, 2], to: 3600 * Self.second)
+    try log.pay(count: 5)
+    for node in 0..<3 { log.clocks[node].offset = 0 }
+    try log.set([0, 1, 2], to: 0)
+    try log.step()
+    try log.pay(count: 5)
+    try log.cluster.write(1, log.cluster.batches, seals: false)
+    #expect(try skew(log).episodes.isEmpty)
+    var options = TimelineOptions()
+    (options.last, options.format) = (6, .json)
+    let transcript = Transcript()
+    let summary = try openLog(log.cluster.all).writeTimeline(options, to: transcript.writer)
+    #expect(
+      summary.lateCount == 0 && transcript.events.first?.hasPrefix(#"{"sequence":6,"#) == true)
+  }
+
   @Test func `a period that the log does not cover passes no check`() throws {
     let log = try log(nil, seed: 4)
     let (start, end) = (TestCluster.start, log.now)

@@ -29,6 +29,8 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
   case record(index: LogIndex, DecodeError)
   /// No batch has the index that was asked for.
   case beyondEnd(asked: LogIndex, last: LogIndex)
+  /// No log has a batch any more that was read from it earlier.
+  case replaced(LogIndex)
   /// No event has the number that was asked for.
   case beyondLastEvent(asked: EventSequence, last: EventSequence)
   /// The log names no node with the number that was asked for.
@@ -65,6 +67,8 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
     case .notALog(let path):
       "\(path) holds neither log/ nor segments (twenty digits and .lz4): specify a node's "
         + "data directory."
+    case .replaced(let index):
+      "No log has batch \(index.rawValue) any more, so the logs were restored or removed."
     case .nothingLogged: "The logs are empty: no batch has been written yet."
     case .incomplete(let first):
       "The log begins at index \(first.rawValue); ledgers can only be rebuilt from index "
@@ -136,7 +140,7 @@ extension AuditError {
     case .cut, .incomplete: .cut
     case .unknownNode: .usage
     case .noSources, .file, .emptyDirectory, .notALog, .nothingLogged, .unreadable, .ledger,
-      .record,
+      .record, .replaced,
       .beyondEnd, .beyondLastEvent, .archiveDiffers, .archiveIsNode, .notSealed, .evidence, .output,
       .otherVersion, .checkpointOfFormatOne:
       .unreadable

@@ -20,6 +20,7 @@ struct FilterOptions: ParsableArguments {
   @OptionGroup var search: SearchOptions
 
   func validate() throws {
+    guard principal?.isEmpty != true else { throw ValidationError("--principal needs a name.") }
     guard (node ?? 0) <= NodeID.countMax else {
       throw ValidationError("--node must be at most \(NodeID.countMax).")
     }

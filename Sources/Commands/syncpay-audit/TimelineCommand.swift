@@ -138,7 +138,10 @@ struct TimelineCommand: ParsableCommand {
     let log = try logs.open(showsProgress: false)
     defer { printNotes(log) }
     try syncpay_audit.run { () throws(AuditError) in
-      if let past { options.from = try log.time(beforeEnd: past) }
+      if let past {
+        options.from = try log.time(beforeEnd: past)
+        options.eraMin = try log.era(at: options.from)
+      }
       guard !follow else { return try follow(log, options) }
       let summary = try log.writeTimeline(options, to: self.text.writer())
       // If the timeline stopped at its limit, the rest of the log does not matter.

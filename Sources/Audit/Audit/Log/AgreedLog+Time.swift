@@ -49,6 +49,12 @@ extension AgreedLog {
     try withBatch(lastIndex) { header, _ in header.stamp.correctedNanoseconds.minus(nanoseconds) }
   }
 
+  /// Returns the last era that had begun by a corrected time.
+  package func era(at time: Int64) throws(AuditError) -> UInt32 {
+    try eraSteps(through: lastIndex).last { $0.stamp.correctedNanoseconds <= time }?.stamp.hybrid
+      .era ?? 0
+  }
+
   /// Returns the steps of the log's time up to a batch. It reads only a few batches.
   package func eraSteps(through limit: LogIndex) throws(AuditError) -> [EraStep] {
     guard limit >= base.firstIndex else { return [] }

@@ -52,9 +52,7 @@ package final class LogFollower<Files: LogFileSystem> {
         logs.header(at: last.place, in: $0)?.hash == last.header.hash
       })
     else { return hasAdvanced }
-    throw .unreadable(
-      index: last.header.index,
-      places: logs.directories.map { "\($0) no longer has it, so it was restored or removed" })
+    throw .replaced(last.header.index)
   }
 
   /// Applies the rest of the batches that `log`, which was opened since, proves committed.

@@ -138,6 +138,7 @@ extension AgreedLog {
     let found: ClosedRange<LogIndex> =
       batches(during: near.lowerBound..<near.upperBound, through: lastIndex)?
       .hull(event.index...event.index) ?? event.index...event.index
+    let model: TimeModel = try timeModel(from: found.lowerBound, through: lastIndex)
     var term: Term = base.place(found.lowerBound.previous)?.term ?? .zero
     var finders: [NodeID: EpisodeFinder] = [:]
     try forEachBatch(from: found.lowerBound, through: found.upperBound) { header, records in
@@ -145,6 +146,7 @@ extension AgreedLog {
       guard header.stamp.hybrid.era == event.batchStamp.hybrid.era else { return .proceed }
       // The first leader of a log has replaced none.
       if header.term > term, term > .zero { made.elections.append((header.stamp, header.term)) }
+      guard !model.steps.contains(where: { $0.discredits(header.stamp) }) else { return .proceed }
       var cursor = RecordCursor(records)
       while let record = try? cursor.next(in: records), let stamp = try? record.stamp(in: records) {
         finders[stamp.node, default: EpisodeFinder()].take(
@@ -153,7 +155,6 @@ extension AgreedLog {
       return .proceed
     }
     made.episodes = finders.sorted { $0.key < $1.key }.flatMap(\.value.episodes)
-    let model: TimeModel = try timeModel(from: found.lowerBound, through: lastIndex)
     let moment: PaymentMoment = model.moment(of: event.stamp, batchStamp: event.batchStamp)
     made.decided = (event, moment)
     made.timeNotes =

@@ -125,7 +125,7 @@ struct EpisodeFinder: Sendable {
 
   /// Takes the node's next timestamp.
   mutating func take(_ sample: SkewSample) {
-    guard sample.isComparable, open?.continues(with: sample) != true else { return }
+    guard sample.provesOrder, open?.continues(with: sample) != true else { return }
     ended += open.take().map { [$0] } ?? []
     if ended.count > Self.countMax,
       let least = ended.indices.min(by: {

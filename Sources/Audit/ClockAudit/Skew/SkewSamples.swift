@@ -92,7 +92,7 @@ struct SkewSample: BitwiseCopyable, Comparable, Sendable {
   /// Whether its interval proves when it was made.
   var provesOrder: Bool { isComparable && !isDiscredited }
   /// By how much the system clock was certainly wrong, nanoseconds; not positive if that is open.
-  var provenError: Int64 { isComparable ? Int64(clamping: correction.magnitude) &- bound : 0 }
+  var provenError: Int64 { provesOrder ? Int64(clamping: correction.magnitude) &- bound : 0 }
   var isDisciplined: Bool { status != ClockStatus.unsynchronized.rawValue }
 }
 

@@ -25,6 +25,8 @@ package struct TimelineOptions: Sendable {
   package var format = ReportFormat.table
   /// Earliest time to show, nanoseconds since 1970.
   package var from = Int64.min
+  /// The first era to show. The times of an earlier one may be later than ``from``.
+  package var eraMin: UInt32 = 0
   /// End of the shown time, exclusive, nanoseconds since 1970.
   package var to = Int64.max
   /// If set, show only payments from or to this account. UTF-8.

@@ -124,7 +124,7 @@ struct TimelinePass<Files: LogFileSystem> {
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
-    guard rows != nil || isCounted, options.includes(time),
+    guard rows != nil || isCounted, options.includes(time), stamp.hybrid.era >= options.eraMin,
       options.node.map({ $0 == stamp.node }) ?? true
     else { return }
     let position = position(of: stamp)
@@ -177,14 +177,17 @@ struct TimelinePass<Files: LogFileSystem> {
 
   /// The event's position in the requested order, nanoseconds.
   private mutating func position(of stamp: Stamp) -> Int64 {
-    if options.order == .hlc { return eras.position(stamp.hybrid) }
+    if options.order == .hlc || options.order == .corrected {
+      let shift: Int64 = eras.position(stamp.hybrid) &- stamp.hybrid.wallNanoseconds
+      return stamp.time(options.order) &+ shift
+    }
     return printer.groups?.position(of: stamp, batchStamp: batchStamp ?? stamp)
       ?? stamp.time(options.order)
   }
 
   /// A time of a journal on the scale of ``position(of:)``. Journals contain no eras.
   private func journalPosition(_ time: Int64) -> Int64 {
-    if options.order == .hlc { return time &+ eras.shift }
+    if options.order == .hlc || options.order == .corrected { return time &+ eras.shift }
     return printer.groups?.scaled(time, in: batchStamp?.hybrid.era ?? 0) ?? time
   }
 
