@@ -28,6 +28,31 @@ import Testing
     #expect(node.replica.raft.commit < mark)
   }
 
+  @Test func `a restarted follower asks again for an entry that it cannot prove`() throws {
+    let cluster = SimulatedReplicas(count: 2, seed: 5)
+    cluster.heal()
+    let id = try #require(cluster.runUntilLed())
+    cluster.run(ticks: 300)
+    let node = try #require(cluster.boxes[cluster.ids.first { $0 != id } ?? id])
+    let leader = try #require(cluster.boxes[id])
+    cluster.isolate(id)
+    cluster.feed(.beacon, to: id)
+    cluster.run(ticks: 1)
+    let last = leader.replica.raft.last
+    let batch = try #require(leader.replica.entries[last.index])
+    var request = AppendRequest(
+      term: last.term, previous: node.replica.raft.last, commit: last.index.previous,
+      entryTerms: [last.term])
+    cluster.feed(.receive(.append(request, batches: [batch]), from: id), to: node.replica.id)
+    node.replica.match.forget(id)
+    (request.previous, request.entryTerms) = (last, [])
+    var effects: [ReplicaEffect] = []
+    node.replica.step(
+      .receive(.append(request, batches: []), from: id), reading: cluster.reading(id),
+      into: &effects)
+    #expect("\(effects)".contains("rejected"))
+  }
+
   @Test func `a node stays outdated after a second restore, which had no keys`() throws {
     let cluster = SimulatedReplicas(count: 3, seed: 5) { $0.owedMarkCount = 1 }
     cluster.heal()

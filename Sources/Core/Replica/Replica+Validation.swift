@@ -119,7 +119,7 @@ extension Replica {
       }
       request.differsFrom = index
     } else if batches.isEmpty {
-      request.differsFrom = unprovenMark(before: request, of: peer)
+      request.differsFrom = firstUnproven(before: request, of: peer)
     }
     var previous: Digest256?
     for batch in batches {

@@ -34,12 +34,23 @@ extension Replica {
     match.committed = max(match.committed, min(raft.commit, matchedIndex))
   }
 
-  /// The index of an uncommitted restore mark that an append without batches would confirm by index
-  /// and term alone; nil if there is none. A leader of the abandoned history may have another entry
-  /// with both, so it must send its own.
-  func unprovenMark(before request: AppendRequest, of peer: NodeID) -> LogIndex? {
+  /// The first entry that the leader must send again, because an append without batches would
+  /// confirm it by index and term alone; nil if there is none.
+  ///
+  /// That is not enough for an uncommitted restore mark, where a leader of the abandoned history
+  /// may have another entry with both, or for an entry that the leader would count for a commit.
+  func firstUnproven(before request: AppendRequest, of peer: NodeID) -> LogIndex? {
     let proven: LogIndex = max(raft.commit, match.index(of: peer, in: request.term))
-    return histories.logged.first { $0.index > proven && $0.index <= request.previous.index }?.index
+    let previous: EntryID = request.previous
+    if let mark = histories.logged.first(where: { $0.index > proven && $0.index <= previous.index })
+    {
+      return mark.index
+    }
+    let known: LogIndex = max(proven, request.commit)
+    let counts: Bool =
+      previous.index > known && previous.term == request.term
+      && raft.term(at: previous.index) == request.term
+    return counts ? known.next : nil
   }
 
   /// Returns whether consensus may see an append request whose batches chain to this log. It must
