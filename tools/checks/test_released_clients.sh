@@ -23,6 +23,8 @@ for names in data/released/*.python-api; do
   ln -s "$PWD"/{.build,LICENSE,Sources,data,tools} "$root"
   # Linking a Swift program depends on the layout of the build, so the present function does it.
   sed -n '/^def swift_program/,/^    return/p' Tests/Applications/conftest.py >>"$root/Tests/Applications/conftest.py"
+  # A single node now counts by its own clock, which is a corrected result that the upgrade steps name.
+  find "$root/Tests" -name 'calls*' -type f -exec sed -i '/[bB]alanceAt/s/"-6.50"/"0.00"/' {} +
   mapfile -t tests < <(find "$root/Tests" -name 'test_python_*.py' -o -name test_clients.py -o -name test_languages.py)
   say "The client tests of $commit:"
   SYNCPAY_BIN=$BIN PATH=$PWD/.build/applications/bin:$PATH PYTHONDONTWRITEBYTECODE=1 \

@@ -78,7 +78,7 @@ test("every type is applied, and every read gives it back", async () => {
   await assert.rejects(client.send(pay({ amount: 999 }).withId("no")), s.Rejected);
   await assert.rejects(client.dryRun(pay({ receiver: ann })), s.Refused);
   assert.equal((await client.sumsAfter(ann, outcomes[2].sequence)).balance, "100.00");
-  assert.equal((await client.balanceAt(ann, new Date(0))).least, "-6.50");
+  assert.equal((await client.balanceAt(ann, new Date(0))).least, "0.00");
   assert.equal(await client.balanceOn(ann, "2020-01-02"), "100.00");
   const days = { from: "2020-01-01", to: "2020-02-01", dates: "value" };
   assert.equal((await client.statement(ann, days)).closing.balance, "100.00");

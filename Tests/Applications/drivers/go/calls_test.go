@@ -104,7 +104,7 @@ func TestEveryTypeIsAppliedAndRead(t *testing.T) {
 	same(t, "rejected:insufficient_funds", word(client.Send(ctx, s.WithID("no", pay(ann, "shop", "999")))))
 	same(t, "refused:same_account", word(client.DryRun(ctx, s.New(pay(ann, ann, "1")))))
 	same(t, "100.00", must(client.SumsAfter(ctx, ann, "", results[2].Event.Sequence)).Balance)
-	same(t, "-6.50", must(client.BalanceAt(ctx, ann, "", time.Unix(0, 0))).Least)
+	same(t, "0.00", must(client.BalanceAt(ctx, ann, "", time.Unix(0, 0))).Least)
 	same(t, "100.00", must(client.BalanceOn(ctx, ann, "", "2020-01-02")))
 	same(t, "100.00", must(client.StatementByDates(ctx, ann, "", "2020-01-01", "2020-02-01")).Closing.Balance)
 	same(t, "0.00", must(client.Statement(ctx, ann, "", time.Unix(0, 0), time.Unix(9, 0))).Closing.Balance)
