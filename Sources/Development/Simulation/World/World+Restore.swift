@@ -142,6 +142,8 @@ extension World {
   /// Checks that the restored nodes acknowledge a payment and have a mark, and that every other
   /// member either follows them or knows that it is outdated.
   private func checkRecovery(of restored: [SimulatedHost], others: [SimulatedHost]) {
+    // After a late election, an old node may have halted since the others were started.
+    resumeInTurn(others)
     probe = workload.begin(client: 0, isPlain: true, isExtra: true)
     expectTimeout(probe, 0)
     let end: Int64 = now + Self.settlingNanosecondsMax
