@@ -47,7 +47,7 @@ extension AgreedLog {
       let found: ClosedRange<LogIndex>? = batches(during: period, through: limit)
       (first, last) = (found?.lowerBound ?? first, found?.upperBound ?? .zero)
     }
-    var scope: SkewScope = SkewScope(period: options.period, first: first, last: last, limit: limit)
+    var scope = SkewScope(period: options.period, first: first, last: last, limit: limit)
     if let period = options.period, limit >= base.firstIndex {
       let begin: Int64 = try withBatch(base.firstIndex) { header, _ in header.correctedMin }
       let end: Int64 = try withBatch(limit) { header, _ in header.stamp.correctedNanoseconds }
