@@ -260,6 +260,52 @@ import Testing
     }
   }
 
+  @Test(arguments: [1, 2, 3] as [UInt64])
+  func `a ledger from a snapshot recalls what each earlier batch made`(seed: UInt64) throws {
+    let (files, ids, log) = (IDFilesInMemory(), IDFilesInMemory(), LoggedRecords())
+    var ledger = LedgerState(seed: seed)
+    var batches = RandomBatches(seed: seed)
+    batches.refers = true
+    batches.widens = seed == 2
+    var isKept = ledger.keepResults(in: files) && ledger.keep(newest: 300, past: log, ids: ids)
+    ledger.listing = seed == 3 ? .stepped : .all
+    var made: [(batch: BatchContext, bytes: [UInt8], outcomes: [Outcome], entries: [String])] = []
+    var now = stamp()
+    while ledger.lastSequence < EventSequence(4_000) {
+      now.reading.rawNanoseconds += 700_000_000
+      var writer = ByteWriter()
+      for hold in ledger.dueHolds(by: now.latestNanoseconds, limit: 5) {
+        HoldExpiry(stamp: now, hold: hold).encode(into: &writer)
+      }
+      let bytes = try batches.next() + writer.bytes
+      var (cursor, count, outcomes) = (RecordCursor(bytes.span.bytes), UInt64(0), [Outcome]())
+      while try cursor.next(in: bytes.span.bytes) != nil { count += 1 }
+      let batch = BatchContext(
+        firstSequence: ledger.lastSequence.next, count: count, hash: .zero, stamp: now,
+        startsSegment: made.count % 20 == 0)
+      try ledger.apply(batch, records: bytes.span.bytes, outcomes: &outcomes)
+      log.append(bytes)
+      made.append((batch, bytes, outcomes, ledger.entries.map { "\($0)" }))
+    }
+    let codes = Set(made.flatMap(\.outcomes).map(\.code))
+    #expect(codes.isSuperset(of: [.applied, .duplicate, .idReused]) && codes.count > 8)
+
+    var loaded = try LedgerState(pieces: ledger.pieces())
+    isKept =
+      isKept && loaded.keepResults(in: files) && loaded.keep(newest: 300, past: log, ids: ids)
+    #expect(isKept)
+    loaded.listing = ledger.listing
+    for (batch, bytes, outcomes, entries) in made.shuffled(using: &batches.random) {
+      var recalled: [Outcome] = []
+      try loaded.recall(batch, records: bytes.span.bytes, outcomes: &recalled)
+      let found = loaded.entries.map { "\($0)" }
+      try #require(recalled == outcomes && found == entries, "from \(batch.firstSequence)")
+      var events = AppliedEvents(bytes.span.bytes, recalled)
+      let first = events.next(in: bytes.span.bytes, of: loaded)?.sequence
+      #expect(first == batch.firstSequence)
+    }
+  }
+
   @Test func `a damaged file gives no wrong entry, and makes a replay necessary`() throws {
     let files = IDFilesInMemory()
     var pair = pair(seed: 1, files)

@@ -67,7 +67,8 @@ package struct AppliedEvents {
     in records: borrowing RawSpan, of ledger: borrowing LedgerState
   ) -> AppliedEvent? {
     guard let record = try? cursor.next(in: records) else { return nil }
-    let sequence = EventSequence(ledger.lastSequence.rawValue - UInt64(outcomes.count - 1 - index))
+    let last: EventSequence = ledger.recalledThrough ?? ledger.lastSequence
+    let sequence = EventSequence(last.rawValue - UInt64(outcomes.count - 1 - index))
     var event = AppliedEvent(
       record: record, sequence: sequence, outcome: outcomes[index], places: place..<place)
     while place < ledger.entries.count, ledger.entries[place].entry.sequence == sequence {

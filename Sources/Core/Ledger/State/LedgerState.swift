@@ -123,6 +123,8 @@ package struct LedgerState: ~Copyable, Sendable {
   package var listing = EntryListing.none
   /// The entries that the last batch made, in order, each with the number of its account.
   package internal(set) var entries: [(account: Int, entry: Entry)] = []
+  /// The last event of the batch that ``entries`` belong to, if that is not the last batch.
+  var recalledThrough: EventSequence?
   /// The last event applied; zero before the first.
   package internal(set) var lastSequence = EventSequence.zero
   /// Running digest of all batches, their outcomes and the resulting balances.
@@ -290,6 +292,7 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Forgets what the last batch made.
   mutating func beginBatch() {
     results.outcomes.beginBatch()
+    recalledThrough = nil
     entries.removeAll(keepingCapacity: true)
   }
 
