@@ -6,10 +6,22 @@ import shutil
 import signal
 import subprocess
 import tempfile
+from pathlib import Path
 
 import pytest
 import syncpay as s
-from conftest import BIN, ENVIRONMENT, ROOT, eventually, group, operate, payment, run
+from conftest import (
+    BIN,
+    ENVIRONMENT,
+    ROOT,
+    eventually,
+    every_type,
+    flip,
+    group,
+    operate,
+    payment,
+    run,
+)
 
 AUDIT = f"{BIN}/syncpay-audit"
 
@@ -128,6 +140,97 @@ def test_last_and_past_count_back_from_the_end_of_the_log(start):
     assert "not a duration" in run(AUDIT, "timeline", sample, "--past=soon", status=64)
 
 
+def timeline(*words):
+    """The rows of a timeline, and its last line."""
+    command = [AUDIT, "timeline", *words, "--format=json", "--provenance"]
+    done = subprocess.run(command, check=True, capture_output=True, text=True, env=ENVIRONMENT)
+    end = next(line for line in done.stderr.splitlines() if line.startswith("{"))
+    return [json.loads(line) for line in done.stdout.splitlines()], json.loads(end)
+
+
+def answers(*paths):
+    """The answers to some small questions, and the derived files that they came from."""
+    found, derived = [], set()
+    for id in "old2", "old7", "old11", "oldx", "new3", "new9", "expiring":
+        [report] = audit("explain", *paths, f"--id={id}")
+        derived.update(report["provenance"].get("derived_from", []))
+        found.append([report[key] for key in ("operation", "related", "received", "elections")])
+    for option in "--limit=5", "--last=20", "--last=900":
+        rows, end = timeline(*paths, option)
+        derived.update(end["provenance"].get("derived_from", []))
+        found.append(rows)
+    return found, {Path(path).suffix or Path(path).name for path in derived}
+
+
+def test_small_questions_use_derived_files_and_replay_without_them(start, tmp_path):
+    cluster = start(1, "segment.bytes_max=65536", "snapshot.events_min=1000")
+    http, [data] = cluster.http(), map(Path, directories(cluster))
+    cluster.fill(2)
+    expiring = payment("bank", "shop", type="hold", timeout_seconds=1, transaction_id="expiring")
+    operate(http, [*every_type("old"), payment("a", "b", transaction_id="oldx"), expiring])
+    cluster.fill(3)
+    eventually(lambda: http.get("/v1/holds/expiring").json()["state"] == "expired")
+    note = {"type": "annotate", "operation": "oldx", "metadata": {"a": "b"}}
+    operate(http, [note, {"type": "capture", "hold": "old2", "amount": "1"}])
+    cluster.fill(1)
+    stop(cluster)
+    older = shutil.copytree(data / "snapshots", tmp_path / "older")
+    cluster.restart()
+    cluster.fill(2)
+    operate(cluster.http(), [*every_type("new"), {"type": "refund", "payment": "old3"}])
+    cluster.back_up()
+    stop(cluster)
+
+    # Without their footers, all segments are read and replayed.
+    plain = shutil.copytree(data / "log", tmp_path / "whole" / "log")
+    for path in plain.iterdir():
+        content = path.read_bytes()
+        if path != max(plain.iterdir()):
+            path.write_bytes(content[: -int.from_bytes(content[-8:-4], "little")])
+    shutil.copy(data / "hardstate", plain.parent)
+    expected, derived = answers(tmp_path / "whole")
+    assert derived == set() and [len(one[1]) for one in expected[:7]] == [3, 1, 0, 1, 1, 0, 1]
+
+    before = {path: path.stat().st_mtime_ns for path in data.rglob("*")}
+    assert answers(data) == (expected, {".snapshot", "results"})
+    assert answers(cluster.directory / "backup") == (expected, {".claims"})
+    text = run(AUDIT, "timeline", data, "--last=1")
+    assert "Not read: " in text and "which only 'verify' proves" in text
+    provenance = timeline(data, "--limit=1")[1]["provenance"]
+    schema = json.loads((ROOT / "data/schemas/common.json").read_text())["$defs"]["provenance"]
+    assert provenance.keys() <= schema["properties"].keys() and provenance["derived_from"] == []
+    unread = provenance["not_read"]
+    assert list(unread) == schema["properties"]["not_read"]["required"]
+    assert unread["first_index"] == provenance["last_index"] + 1
+    assert before == {path: path.stat().st_mtime_ns for path in data.rglob("*")}
+    shutil.rmtree(data / "snapshots")
+    assert answers(data) == (expected, set())
+    shutil.copytree(older, data / "snapshots")
+    assert answers(data) == (expected, {".snapshot", "results"})
+    for path in (data / "results").iterdir():
+        path.write_bytes(path.read_bytes()[::-1])
+    assert answers(data)[0] == expected
+    # A batch that is damaged in one directory is read from another.
+    for path in (data / "log").iterdir():
+        flip(path)
+    assert answers(data, tmp_path / "whole")[0] == expected
+
+
+def test_the_last_rows_of_killed_nodes_are_committed_by_their_majority(start):
+    cluster = start(3, "segment.bytes_max=65536", "snapshot.events_min=500")
+    cluster.fill(5)
+    cluster.pay("last")
+    for n in range(3):
+        cluster.kill(n)
+    for paths in directories(cluster), directories(cluster)[:1]:
+        rows, end = timeline(*paths, "--last=3")
+        whole, whole_end = timeline(*paths)
+        assert rows == whole[-3:]
+        assert [end[key] for key in ("committed", "pending")] == [
+            whole_end[key] for key in ("committed", "pending")
+        ]
+
+
 def test_follow_equals_the_later_timeline_across_segments_and_killed_nodes(start, tmp_path):
     cluster = start(3, "segment.bytes_max=65536")
     cluster.pay("early")
@@ -183,6 +286,7 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
         payment("ann", "shop", "99", transaction_id="sweep", balancing="sender"),
         payment("bank", "bob", "1", transaction_id="reused"),
         payment("bank", "bob", "2", transaction_id="again"),
+        payment("bank", "bob", "0.01", transaction_id="noted", metadata={"order": "1"}),
     ]
     operate(cluster.http(), lost)
     run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
@@ -191,6 +295,7 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
     assert audit("diff", old, new)[0]["operations"] == []
     cluster.replace(restores=True)
     operate(cluster.http(), [*lost[1:3], lost[3] | {"amount": "3"}, lost[4]])
+    operate(cluster.http(), [lost[5] | {"metadata": {"order": "2"}}])
     run(f"{BIN}/syncpay", "access", "set", "other", "pay", url)
     cluster.processes[0].end(signal.SIGTERM)
     [report] = audit("diff", old, new, status=12)
@@ -199,17 +304,19 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
         "purchase": "other_outcome",
         "sweep": "other_amounts",
         "reused": "other_contents",
+        "noted": "other_contents",
     }
     assert report["sent_again"] == 1 and "shop may pay" in report["changes"][0]["text"]
-    assert [report[side]["amounts"][0]["moved"] for side in ("old", "new")] == [211, 13]
+    assert [report[side]["amounts"][0]["moved"] for side in ("old", "new")] == [211.01, 13.01]
     for format in "table", "csv", "html":
         assert "top-up" in run(AUDIT, "diff", old, new, "--format", format, status=12)
+    assert "another reference, metadata or date" in run(AUDIT, "diff", old, new, status=12)
     cluster.restart()
     cluster.replace(restores=True)
     operate(cluster.http(), lost)
     run(f"{BIN}/syncpay", "access", "set", "shop", "pay", url)
     cluster.processes[0].end(signal.SIGTERM)
-    assert audit("diff", old, new)[0]["sent_again"] == 5
+    assert audit("diff", old, new)[0]["sent_again"] == 6
     # An earlier change that is made again undoes a later one.
     for rules in ("pay", "annotate"), ("annotate", "pay"):
         cluster.restart()

@@ -163,7 +163,10 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     #expect(missing.isEmpty, "\(sections[0]): \(missing) not in the schema")
     // Only a sandbox's reports have this field. Tests/Applications/test_sandbox.py checks them.
     #expect(!found.contains("provenance.sandbox"))
+    // Only a small question about a long log has these. test_investigation.py checks them.
+    let shortcuts = ["provenance.not_read", "provenance.derived_from"]
     return documented.subtracting(found).subtracting(["provenance.sandbox"])
+      .filter { !shortcuts.contains(where: $0.hasPrefix) }
   }
 
   @Test func `the table of exit statuses is the enum's cases`() throws {

@@ -23,6 +23,7 @@ struct TrueLog {
   var clocks = [Clock](repeating: Clock(), count: 3)
   var now = TestCluster.start
   var leader = 0
+  var segmentBatchCount = Int.max
   var random: SeededGenerator
   /// The true time of each payment, by its sequence.
   private(set) var times: [UInt64: Int64] = [:]
@@ -60,7 +61,8 @@ struct TrueLog {
     event.encode(into: &writer)
     let previous = cluster.batches.last?.header
     let fields = BatchFields(
-      startsSegment: previous == nil, index: previous?.index.next ?? LogIndex(1), term: Term(1),
+      startsSegment: cluster.batches.count.isMultiple(of: segmentBatchCount),
+      index: previous?.index.next ?? LogIndex(1), term: Term(1),
       firstSequence: previous?.sequenceAfter ?? EventSequence(1), count: 1,
       commit: previous?.index ?? .zero, stamp: closed, correctedMin: stamp.correctedNanoseconds,
       correctedMax: stamp.correctedNanoseconds, hybridMax: stamp.hybrid,

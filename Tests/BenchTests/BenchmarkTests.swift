@@ -181,6 +181,10 @@ import Testing
         "ledger", "verify", "replay", "timeline --limit 5", "skew",
       ])
     for row in json.results { #expect(try row.number("resident_mb") > 0) }
+    let questions = try await printed(
+      QuestionsBenchmark(settings, program: program).run())
+    let places = questions.results.compactMap { $0["directory"] as? String }
+    #expect(places == ["node", "backup"].flatMap { repeatElement($0, count: 5) })
   }
 
   @Test func `look-ups work with a warm and a cold cache`() async throws {

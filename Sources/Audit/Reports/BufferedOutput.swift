@@ -22,6 +22,7 @@ package final class BufferedOutput {
   /// Output for the summary of JSON or CSV rows; nil if the summary follows the rows on this
   /// output.
   private let summary: BufferedOutput?
+  private var isHeld: Bool = false
 
   /// Creates a writer. `write` must write all of the text that it receives.
   package init(
@@ -39,9 +40,22 @@ package final class BufferedOutput {
     if text.count >= Self.pieceByteCount { try flush() }
   }
 
-  /// Writes the whole buffer.
+  /// Keeps all further text in memory, until ``release()``.
+  package func hold() {
+    isHeld = true
+    summary?.hold()
+  }
+
+  /// Writes the text that was held.
+  package func release() throws(OutputError) {
+    isHeld = false
+    try flush()
+    try summary?.release()
+  }
+
+  /// Writes the whole buffer, unless it is held.
   package func flush() throws(OutputError) {
-    guard !text.isEmpty else { return }
+    guard !text.isEmpty, !isHeld else { return }
     try write(text)
     text.removeAll(keepingCapacity: true)
   }

@@ -24,6 +24,10 @@ struct ExplainCommand: ParsableCommand {
   var id: TransactionID
 
   func run() throws {
+    if let (report, log) = shared.log.skim({ log throws(AuditError) in try log.explain(id) }) {
+      defer { printNotes(log) }
+      return try shared.text.write(report, as: shared.format)
+    }
     let log: AgreedLog<AuditFiles> = try shared.open()
     defer { printNotes(log) }
     let report: Explanation = try syncpay_audit.run { () throws(AuditError) in try log.explain(id) }

@@ -2,6 +2,8 @@ import CommandKit
 import TerminalKit
 import ArgumentParser
 import Audit
+import Backups
+import Buckets
 import ClockAudit
 import HostFiles
 import Reports
@@ -55,6 +57,27 @@ struct LogArguments: ParsableArguments {
   /// Opens the nodes' logs.
   func open(showsProgress: Bool = true) throws -> AgreedLog<AuditFiles> {
     try openLogs(directories, showsProgress: showsProgress)
+  }
+
+  /// Answers a question about a few events from as little of the logs as it needs. Returns nil if
+  /// that meets any damage or error. The caller then opens the whole logs, which can replace
+  /// damaged batches and name the place of a fault.
+  func skim<Answer>(
+    showsProgress: Bool = true, _ question: (AgreedLog<AuditFiles>) throws(AuditError) -> Answer
+  ) -> (answer: Answer, log: AgreedLog<AuditFiles>)? {
+    // Each pass over a bucket would download its segments again.
+    guard !directories.contains(where: BucketURL.isMeant),
+      directories.allSatisfy({ (try? BucketHistory.requireNoDownload(at: $0)) != nil }),
+      let log = try? AgreedLog(
+        directories, in: hostFiles, isInUse: DirectoryLock.isHeld,
+        skimming: NodeSnapshots(hostFiles)), log.isIntact
+    else { return nil }
+    if showsProgress { log.meter = Terminal.meter() }
+    defer { Terminal.endProgress() }
+    HostMemory.keepFreed()
+    guard let answer = try? question(log), log.isIntact else { return nil }
+    if log.isSandbox { noteSandbox() }
+    return (answer, log)
   }
 }
 

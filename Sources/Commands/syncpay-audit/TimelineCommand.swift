@@ -10,6 +10,7 @@ import Glibc
 import HostFiles
 import HybridTime
 import LedgerRecords
+import Reports
 import Synchronization
 
 /// `syncpay-audit timeline`.
@@ -134,19 +135,37 @@ struct TimelineCommand: ParsableCommand {
   }
 
   func run() throws {
-    var options: TimelineOptions = try options()
+    let options: TimelineOptions = try options()
+    if options.isSmall, !follow {
+      let writer: BufferedOutput = text.writer()
+      writer.hold()
+      let skimmed = logs.skim(showsProgress: false) { log throws(AuditError) in
+        try write(log, options, to: writer)
+      }
+      if let log = skimmed?.log {
+        defer { printNotes(log) }
+        return try syncpay_audit.run { () throws(AuditError) in
+          do throws(OutputError) { try writer.release() } catch { throw .output(error) }
+        }
+      }
+    }
     let log = try logs.open(showsProgress: false)
     defer { printNotes(log) }
-    try syncpay_audit.run { () throws(AuditError) in
-      if let past {
-        options.from = try log.time(beforeEnd: past)
-        options.eraMin = try log.era(at: options.from)
-      }
-      guard !follow else { return try follow(log, options) }
-      let summary = try log.writeTimeline(options, to: self.text.writer())
-      // If the timeline stopped at its limit, the rest of the log does not matter.
-      if !summary.hasMore { try log.requireEnd() }
+    try syncpay_audit.run { () throws(AuditError) in try write(log, options, to: text.writer()) }
+  }
+
+  private func write(
+    _ log: AgreedLog<AuditFiles>, _ given: TimelineOptions, to writer: BufferedOutput
+  ) throws(AuditError) {
+    var options: TimelineOptions = given
+    if let past {
+      options.from = try log.time(beforeEnd: past)
+      options.eraMin = try log.era(at: options.from)
     }
+    guard !follow else { return try follow(log, options) }
+    let summary = try log.writeTimeline(options, to: writer)
+    // If the timeline stopped at its limit, the rest of the log does not matter.
+    if !summary.hasMore { try log.requireEnd() }
   }
 
   /// Follows the logs. A signal ends that with the rows that still wait for their window.

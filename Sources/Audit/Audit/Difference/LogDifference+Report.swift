@@ -10,7 +10,10 @@ extension LogDifference.Loss {
   fileprivate var instead: String {
     guard let new else { return "missing" }
     let money: String = new.sums.text
-    return (kind == .otherContents ? new.text + ", " : "") + new.outcome.code.name
+    // The text of an operation leaves out some of its fields.
+    let contents: String =
+      new.text == old.text ? "with another reference, metadata or date" : new.text
+    return (kind == .otherContents ? contents + ", " : "") + new.outcome.code.name
       + (money.isEmpty ? "" : ", " + money) + " (event \(new.sequence.rawValue))"
   }
 

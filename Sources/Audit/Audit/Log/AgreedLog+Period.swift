@@ -1,40 +1,118 @@
 package import Bytes
-import SegmentLog
+import HybridTime
+package import SegmentLog
 
+/// The corrected times of the events in some consecutive batches.
+struct TimedBatches: Sendable {
+  /// An unsealed segment has one of these for so many batches.
+  static let countMax: UInt64 = 256
+
+  var indexes: ClosedRange<LogIndex>
+  var correctedMin: Int64
+  var correctedMax: Int64
+
+  func overlaps(_ period: Range<Int64>) -> Bool {
+    correctedMin < period.upperBound && correctedMax >= period.lowerBound
+  }
+}
+
+extension TimedBatches {
+  init(_ header: BatchHeader) {
+    self.init(
+      indexes: header.index...header.index, correctedMin: header.correctedMin,
+      correctedMax: header.correctedMax)
+  }
+}
+
+/// Finding batches without reading all of them.
 extension AgreedLog {
-  /// Returns the first and the last batch up to `limit` that may have an event with one of these
-  /// corrected times, or nil if none does. It reads only headers, and skips sealed segments of
-  /// other times.
-  package func batches(during period: Range<Int64>, through limit: LogIndex) -> ClosedRange<
-    LogIndex
-  >? {
-    func overlaps(_ earliest: Int64, _ latest: Int64) -> Bool {
-      earliest < period.upperBound && latest >= period.lowerBound
+  /// Returns the first and the last batch from `start` to `limit` that may have an event with one
+  /// of these corrected times, or nil if none does. It reads only a few headers.
+  package func batches(
+    during period: Range<Int64>, from start: LogIndex = .zero, through limit: LogIndex
+  ) -> ClosedRange<LogIndex>? {
+    let indexes = stretches(during: period, from: start, through: limit).lazy.flatMap {
+      ($0.lowerBound.rawValue...$0.upperBound.rawValue).lazy.map { LogIndex($0) }
     }
-    var found: ClosedRange<LogIndex>?
-    var (index, part) = (base.firstIndex, ReadPart())
-    while index <= min(limit, base.lastIndex) {
-      defer { index = index.next }
-      var header: BatchHeader?
-      if let place = base.place(index) {
-        let segment: ScannedSegment = base.segments[place.segment]
-        if let totals = segment.footer?.totals, !overlaps(totals.correctedMin, totals.correctedMax)
-        {
-          index = max(index, totals.lastIndex)
+    // A header that cannot be read counts, so that the report says what is wrong with it.
+    func overlaps(_ index: LogIndex) -> Bool {
+      header(at: index).map { TimedBatches($0).overlaps(period) } ?? true
+    }
+    guard let first = indexes.first(where: overlaps), let last = indexes.last(where: overlaps)
+    else { return nil }
+    return first...last
+  }
+
+  /// Returns ascending ranges of the batches from `first` to `limit`, which together have all
+  /// events with these corrected times. It reads the footers, and no header.
+  package func stretches(
+    during period: Range<Int64>, from first: LogIndex = .zero, through limit: LogIndex
+  ) -> [ClosedRange<LogIndex>] {
+    let start: LogIndex = max(first, base.firstIndex)
+    let end: LogIndex = min(limit, base.lastIndex)
+    guard start <= end else { return [] }
+    var found: [TimedBatches] = base.unsealedTimes.filter { $0.overlaps(period) }
+    for footer in base.segments.compactMap(\.footer)
+    where footer.totals.correctedMin < period.upperBound
+      && footer.totals.correctedMax >= period.lowerBound
+    {
+      let ends: [LogIndex] =
+        footer.sparseIndex.dropFirst().map(\.index.previous) + [footer.totals.lastIndex]
+      found += zip(footer.sparseIndex, ends).map { entry, end in
+        TimedBatches(
+          indexes: entry.index...max(entry.index, end), correctedMin: entry.correctedMin,
+          correctedMax: entry.correctedMax)
+      }.filter { $0.overlaps(period) }
+    }
+    return found.map(\.indexes).filter { $0.overlaps(start...end) }
+      .map { $0.clamped(to: start...end) }.united
+  }
+
+  /// Returns ascending ranges of batches that have all events of one of the subjects. They come
+  /// from the indexes of the sealed segments, and include all other segments.
+  package func stretches(of subjects: [LookupSubject]) -> [ClosedRange<LogIndex>] {
+    guard base.fault == nil || base.isTornTail, !base.hasBorrowed else {
+      return [base.firstIndex...lastIndex]
+    }
+    var found: [ClosedRange<LogIndex>] = base.unsealedTimes.map(\.indexes)
+    for segment in base.segments {
+      guard let totals = segment.footer?.totals else { continue }
+      do {
+        let file: Files.File = try files.open("\(base.source.log)/\(segment.id.fileName)", .read)
+        guard let lookup = try SegmentLookup(segment.id, file) else {
+          found.append(totals.firstIndex...totals.lastIndex)
           continue
         }
-        part.extend(to: place.offset, of: segment)
-        header = segment.bytes.withBytes(
-          needing: place.offset..<place.offset + BatchHeader.byteCount
-        ) {
-          try? BatchHeader.decode(at: place.offset, in: $0)
+        for events in try subjects.flatMap(lookup.stretches) {
+          let first: LogIndex = index(containing: events.lowerBound) ?? totals.firstIndex
+          let last: LogIndex? = index(containing: min(events.upperBound, totals.lastSequence))
+          found.append(first...max(first, last ?? totals.lastIndex))
         }
+      } catch {
+        found.append(totals.firstIndex...totals.lastIndex)
       }
-      // A header that cannot be read counts, so that the report says what is wrong with it.
-      guard header.map({ overlaps($0.correctedMin, $0.correctedMax) }) ?? true else { continue }
-      found = (found?.lowerBound ?? index)...index
     }
-    return found
+    return found.united
+  }
+
+  /// Returns the batch that has an event, or nil if the log lacks it.
+  package func index(containing sequence: EventSequence) -> LogIndex? {
+    base.index(containing: sequence)
+  }
+
+  /// Returns the header of a batch, or nil if it cannot be read.
+  package func header(at index: LogIndex) -> BatchHeader? { base.place(index).flatMap(base.header) }
+
+  /// Returns the first batch that the leader closed in an era at or after a hybrid time, or in a
+  /// later era. If there is none, the result follows the log's end.
+  package func firstBatch(era: UInt32, wallNanoseconds: Int64 = .min) -> LogIndex {
+    firstBatch { ($0.stamp.hybrid.era, $0.stamp.hybrid.wallNanoseconds) >= (era, wallNanoseconds) }
+  }
+
+  /// Returns the first batch that meets a condition which all later ones meet too.
+  package func firstBatch(where isReached: (BatchHeader) -> Bool) -> LogIndex {
+    firstIndex(from: base.firstIndex, through: lastIndex) { header(at: $0).map(isReached) ?? true }
+      ?? lastIndex.next
   }
 
   /// Returns the last batch before `index` that has changed the members.

@@ -1,4 +1,4 @@
-import LedgerRecords
+package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -6,26 +6,31 @@ import PlainText
 package import SegmentLog
 
 extension AgreedLog {
-  /// Returns what the batches from `first` to `limit` prove about the times of their events. It
-  /// reads them once, and does not replay them.
-  package func timeModel(
-    from first: LogIndex = .zero, through limit: LogIndex
-  ) throws(AuditError) -> TimeModel {
-    let steps: [EraStep] = try eraSteps(through: limit)
-    var voters: [NodeID] = []
+  /// Returns what the batches up to `limit` prove about the times of their events. It reads them
+  /// once, and does not replay them.
+  package func timeModel(through limit: LogIndex) throws(AuditError) -> TimeModel {
+    var members: MembershipChange?
     if let index = lastMemberChange(before: limit.next) {
-      voters = try withBatch(index) { _, records in
-        MembershipChange(firstOf: records).map { $0.voters + $0.outgoing } ?? []
-      }
+      members = try withBatch(index) { _, records in MembershipChange(firstOf: records) }
     }
+    return try timeModel(of: [.zero...limit], steps: try eraSteps(through: limit), members: members)
+  }
+
+  /// Returns what some ascending ranges of batches prove.
+  package func timeModel(
+    of parts: [ClosedRange<LogIndex>], steps: [EraStep], members: MembershipChange?
+  ) throws(AuditError) -> TimeModel {
+    let voters: [NodeID] = members.map { $0.voters + $0.outgoing } ?? []
     var model = TimeModel(steps: steps)
     // It counts only if no operation has a time that a source proves.
     var ownClock: TimeModel? =
       voters.count == 1 ? TimeModel(loneNode: voters[0], steps: steps) : nil
-    try forEachStampedBatch(from: first, through: limit) { header, stamps in
-      model.take(batch: header.stamp, operations: stamps)
-      if stamps.contains(where: { $0.provesTime || header.stamp.provesTime }) { ownClock = nil }
-      ownClock?.take(batch: header.stamp, operations: stamps)
+    for part in parts {
+      try forEachStampedBatch(from: part.lowerBound, through: part.upperBound) { header, stamps in
+        model.take(batch: header.stamp, operations: stamps)
+        if stamps.contains(where: { $0.provesTime || header.stamp.provesTime }) { ownClock = nil }
+        ownClock?.take(batch: header.stamp, operations: stamps)
+      }
     }
     return ownClock ?? model
   }

@@ -48,6 +48,11 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// Number of the newest transaction ids with which a replay begins.
   var recentIDCount = LedgerState.recentIDCountDefault
   package let files: Files
+  /// Set if a log was skimmed. Reports may then take outcomes from derived files.
+  let snapshots: (any SnapshotFiles)?
+  /// Of a skimmed log, the batches that passes have read, and the derived files that were used.
+  private var readBatches: [ClosedRange<LogIndex>] = []
+  private var derivedPaths: [String] = []
   private var opener = BatchOpener()
   private var records: [UInt8] = []
 
@@ -56,19 +61,27 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// `isInUse` says whether a node is running in a data directory. By default all nodes count as
   /// stopped, which is right for copies made while none was running. `meter` counts the files
   /// whose headers are read.
+  ///
+  /// With `skimming`, the footers of sealed segments stand in for their headers until these are
+  /// needed. That suits a question about a few events. Its answer counts only if ``isIntact`` holds
+  /// afterwards.
   package convenience init(
     _ directories: [String], in files: Files,
-    isInUse: @escaping (String) -> Bool = { _ in false }, meter: ProgressMeter = ProgressMeter()
+    isInUse: @escaping (String) -> Bool = { _ in false }, skimming: (any SnapshotFiles)? = nil,
+    meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
-    try self.init(directories, in: files, isInUse: isInUse, canary: [], meter: meter)
+    try self.init(
+      directories, in: files, isInUse: isInUse, skimming: skimming, canary: [], meter: meter)
   }
 
-  /// As ``init(_:in:isInUse:meter:)``. `fromLastSeal`: reads only the last sealed segment and what
-  /// follows it, which is sufficient if a batch header or a hard state shows what is committed.
+  /// As ``init(_:in:isInUse:skimming:meter:)``. `fromLastSeal`: reads only the last sealed segment
+  /// and what follows it, which is sufficient if a batch header or a hard state shows what is
+  /// committed.
   /// `canary`: the faults that the simulator injects.
   package init(
     _ directories: [String], in files: Files, isInUse: @escaping (String) -> Bool,
-    fromLastSeal: Bool = false, canary: AuditCanary, meter: ProgressMeter = ProgressMeter()
+    fromLastSeal: Bool = false, skimming: (any SnapshotFiles)? = nil, canary: AuditCanary,
+    meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
     guard !directories.isEmpty else { throw .noSources }
     var sources: [LogSource] = []
@@ -77,7 +90,9 @@ package final class AgreedLog<Files: LogFileSystem> {
     var known = CommittedReferences(beside: sources, in: files)
     var surveys: [LogSurvey] = []
     for source in sources {
-      surveys.append(try LogSurvey(source, in: files, fromLastSeal: fromLastSeal, meter: meter))
+      surveys.append(
+        try LogSurvey(
+          source, in: files, fromLastSeal: fromLastSeal, skimming: skimming, meter: meter))
     }
     try Self.requireOneCluster(surveys, journals: Self.journalClusters(sources, files))
     let logs = surveys.indices.map { position in
@@ -102,6 +117,7 @@ package final class AgreedLog<Files: LogFileSystem> {
     self.surveys = surveys
     self.logs = logs
     base = logs[finding.base]
+    snapshots = surveys.contains(where: \.isSkimmed) ? skimming : nil
     shortfall = known.shortfall(of: base, surveys)
     for survey in surveys { note(survey) }
     for known in known.untrusted where known.index > base.lastIndex {
@@ -116,13 +132,29 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// Finds the changes by which one node made itself the only voter. Payments that only other nodes
   /// had acknowledged may be missing before them.
   private func findForcedMembers() {
-    for index in base.memberChanges where index <= base.lastIndex {
+    for index in base.surveyedChanges where index <= base.lastIndex {
       guard let header = try? load(index),
         let change = MembershipChange(firstOf: records.span.bytes),
         change.isForced
       else { continue }
       forcedChanges.append(ForcedChange(change, at: header.firstSequence))
     }
+  }
+
+  /// Whether a sealed segment was taken by its footer.
+  package var isSkimmed: Bool { snapshots != nil }
+
+  /// Whether no damage has been found so far.
+  package var isIntact: Bool { surveys.allSatisfy(\.isIntact) && repairedCount == 0 }
+
+  /// What the passes over a skimmed log have left out so far.
+  package var shortcuts: Shortcuts? {
+    guard isSkimmed else { return nil }
+    return Shortcuts(of: base.firstIndex...lastIndex, read: readBatches, derivedPaths: derivedPaths)
+  }
+
+  func noteDerived(from path: String) {
+    if !derivedPaths.contains(path) { derivedPaths.append(path) }
   }
 
   /// Throws if the log certainly continued beyond these files. Every report on the whole log calls
@@ -235,7 +267,12 @@ package final class AgreedLog<Files: LogFileSystem> {
     meter.begin(total: base.byteCount(through: last) - base.byteCount(through: min(first, last)))
     let batches = OpenedBatches(base, from: first, through: last)
     let opened = PreparedAhead(in: files, burstCount: BatchOpener.aheadCountPreferred, batches.next)
+    var reached: LogIndex = .zero
+    defer {
+      if isSkimmed, reached > .zero { readBatches.append(max(first, base.firstIndex)...reached) }
+    }
     try opened.forEach { batch throws(AuditError) in
+      reached = batch.index
       guard let header = batch.header else {
         // Damaged in the base: it is read from another log.
         return try withBatch(batch.index, body) == .proceed

@@ -40,6 +40,8 @@ struct BatchPlaces: Sendable {
     var last: BatchPlace
     /// Covers the fields of the positions that the chain of hashes does not repeat.
     var checksum: UInt64
+    /// Whether this is a whole sealed segment, of which only the footer was read.
+    var isSkimmed: Bool = false
 
     static func checksum(_ earlier: UInt64, adding place: BatchPlace) -> UInt64 {
       let factor: UInt64 = 0x9e37_79b9_7f4a_7c15
@@ -71,6 +73,7 @@ struct BatchPlaces: Sendable {
   /// The run that was read last.
   private final class Cache: Sendable {
     let content = Mutex((places: [BatchPlace](), part: ReadPart()))
+    let hasMetDamage = Atomic(false)
   }
 
   private let heldCount: Int
@@ -107,11 +110,45 @@ struct BatchPlaces: Sendable {
     newest.append(place)
   }
 
+  /// Appends all batches of a sealed segment. Their headers are checked when they are needed.
+  mutating func append(skimmed segment: ScannedSegment, _ totals: SegmentTotals, last: BatchPlace) {
+    runs.append(
+      Run(
+        first: count, firstSequence: totals.firstSequence, segment: segment, bytes: 0..<0,
+        last: last, checksum: 0, isSkimmed: true))
+    count += Int(totals.lastIndex.rawValue - totals.firstIndex.rawValue) + 1
+    newest = []
+  }
+
+  /// Whether a header of a skimmed segment was needed, and is damaged.
+  var hasMetDamage: Bool { cache.hasMetDamage.load(ordering: .relaxed) }
+
+  private func place(_ index: LogIndex, ofSkimmed run: Run) -> BatchPlace? {
+    guard let number = run.segment.entryNumber(of: index),
+      let entry = run.segment.footer?.sparseIndex[number]
+    else { return nil }
+    return cache.content.withLock { cache in
+      let offset = Int(clamping: entry.offset)
+      let first: BatchPlace? = cache.places.first
+      if first?.segment != run.last.segment || first?.offset != offset {
+        cache.part.extend(to: offset, of: run.segment)
+        cache.places = run.segment.places(ofEntry: number, number: run.last.segment)
+      }
+      return cache.places.dropFirst(Int(index.rawValue - entry.index.rawValue)).first
+    }
+  }
+
   /// The position of a batch; nil if there is none, or if its file has changed since it was added.
   subscript(number: Int) -> BatchPlace? {
     guard number >= 0, number < count else { return nil }
     if count - number <= newest.count { return newest[newest.count - (count - number)] }
     let run = runs[partition(runs.count) { runs[$0].first <= number } - 1]
+    if run.isSkimmed {
+      let index = LogIndex(run.segment.id.firstIndex.rawValue + UInt64(number - run.first))
+      let found: BatchPlace? = place(index, ofSkimmed: run)
+      if found == nil { cache.hasMetDamage.store(true, ordering: .relaxed) }
+      return found
+    }
     return cache.content.withLock { cache in
       if cache.places.last != run.last {
         cache.part.extend(to: run.bytes.lowerBound, of: run.segment)

@@ -46,6 +46,9 @@ package struct LogSource: Hashable, Sendable {
     log == label && label.hasSuffix("/log") ? Self.parent(of: label) : label
   }
 
+  /// The directory in which a backup has the claims of its segments.
+  var claims: String { "\(data)/\(SegmentClaims.directoryName)" }
+
   /// Throws if another version wrote the hard state. Reports read it only after the log.
   package func requireKnownHardState(in files: some LogFileSystem) throws(AuditError) {
     if let version = OtherVersion(hardStateIn: data, files) { throw .otherVersion(version) }

@@ -58,8 +58,14 @@ package struct LogSurvey: Sendable {
   private(set) var places = BatchPlaces()
   /// Sequence number of the last event.
   private(set) var lastSequence = EventSequence.zero
-  /// Indices of the batches with membership changes, ascending.
-  private(set) var memberChanges: [LogIndex] = []
+  /// Indices of the batches with membership changes among those whose headers were read, ascending.
+  private(set) var surveyedChanges: [LogIndex] = []
+  /// Set if sealed segments are skimmed: their footers stand in for their headers.
+  private let skimmedMembers: SkimmedMembers?
+  /// Whether there was such a segment.
+  private(set) var isSkimmed: Bool = false
+  /// The times of the batches in segments without a footer, ascending.
+  private(set) var unsealedTimes: [TimedBatches] = []
   /// Largest commit index in a header. Invariant: below the last index.
   private(set) var commit = LogIndex.zero
   /// Number of segment files.
@@ -81,12 +87,15 @@ package struct LogSurvey: Sendable {
   private(set) var foreignFiles: [(path: String, cluster: ClusterID)] = []
 
   /// Reads the headers of the log at `source`. `fromLastSeal`: only those from the last sealed
-  /// segment on.
+  /// segment on. With `skimming`, the headers of sealed segments are read when they are needed.
   init(
     _ source: LogSource, in files: some LogFileSystem, fromLastSeal: Bool = false,
-    meter: ProgressMeter = ProgressMeter()
+    skimming snapshots: (any SnapshotFiles)? = nil, meter: ProgressMeter = ProgressMeter()
   ) throws(AuditError) {
     self.source = source
+    skimmedMembers = snapshots.map { snapshots in
+      SkimmedMembers { snapshots.positions(in: source.data).first }
+    }
     let scanner = SegmentScanner(files, directory: source.log, copiesUnsealed: true)
     do throws(LogError) {
       let ids = try scanner.segments()
@@ -155,14 +164,52 @@ package struct LogSurvey: Sendable {
       foreignFiles.append((path(segment.id), segment.header.clusterID))
     }
     segments.append(segment)
+    defer { segment.bytes.putAside() }
+    if skimmedMembers != nil, fault == nil, skim(segment) { return }
     try segment.bytes.withBytes { bytes throws(LogError) in
       let end = fault == nil ? try walk(bytes, segment) : SegmentHeader.byteCount
       if fault != nil { salvage(bytes, from: end) }
     }
-    segment.bytes.putAside()
+  }
+
+  /// Adds the batches of a segment by its footer. Returns false if it has none, or if its first or
+  /// last headers do not fit.
+  private mutating func skim(_ segment: ScannedSegment) -> Bool {
+    let number: Int = segments.count - 1
+    guard let footer = segment.footer, footer.totals.firstIndex == segment.id.firstIndex,
+      footer.sparseIndex.first?.index == segment.id.firstIndex,
+      let first = segment.places(ofEntry: 0, number: number).first.flatMap(header(of:)),
+      first.firstSequence == footer.totals.firstSequence,
+      contradiction(first, segment, isFirst: true) == nil,
+      let last = segment.places(ofEntry: footer.sparseIndex.count - 1, number: number).last
+    else { return false }
+    if places.isEmpty {
+      firstIndex = first.index
+      firstSequence = first.firstSequence
+    }
+    places.append(skimmed: segment, footer.totals, last: last)
+    lastSequence = footer.totals.lastSequence
+    commit = max(commit, min(footer.totals.commit, lastIndex.previous))
+    isSkimmed = true
+    return true
   }
 
   var isEmpty: Bool { places.isEmpty }
+
+  /// Indices of the batches with membership changes, ascending. A skimmed log lacks those that a
+  /// committed one has replaced.
+  var memberChanges: [LogIndex] {
+    guard isSkimmed, let skimmedMembers else { return surveyedChanges }
+    return skimmedMembers.changes(of: self, besides: surveyedChanges)
+  }
+
+  /// Whether all that was read so far is whole, apart from an interrupted write at the end.
+  var isIntact: Bool {
+    (fault == nil || isTornTail) && !places.hasMetDamage && skimmedMembers?.hasFailed != true
+  }
+
+  /// Whether it has batches from the files of another log.
+  var hasBorrowed: Bool { !directories.isEmpty }
 
   /// The log's cluster; nil if no file header is whole.
   var cluster: ClusterID? { segments.first?.header.clusterID }
@@ -316,8 +363,16 @@ package struct LogSurvey: Sendable {
     }
     places.append(place, byteCount: header.batchByteCount, in: segments[place.segment])
     lastSequence = header.lastSequence
-    if header.changesMembers { memberChanges.append(header.index) }
+    if header.changesMembers { surveyedChanges.append(header.index) }
     commit = max(commit, header.commit)
+    guard segments[place.segment].footer == nil else { return }
+    guard let last = unsealedTimes.last, last.indexes.upperBound.next == header.index,
+      header.index.rawValue - last.indexes.lowerBound.rawValue < TimedBatches.countMax
+    else { return unsealedTimes.append(TimedBatches(header)) }
+    unsealedTimes[unsealedTimes.count - 1] = TimedBatches(
+      indexes: last.indexes.lowerBound...header.index,
+      correctedMin: min(last.correctedMin, header.correctedMin),
+      correctedMax: max(last.correctedMax, header.correctedMax))
   }
 
   private mutating func note(
@@ -357,7 +412,8 @@ extension LogSurvey {
     }
     let donors = ([self] + others).map { (survey: $0, stretches: $0.stretches) }
     var whole = self
-    (whole.places, whole.memberChanges) = (BatchPlaces(), [])
+    (whole.places, whole.surveyedChanges) = (BatchPlaces(), [])
+    whole.unsealedTimes = []
     (whole.lastSequence, whole.commit) = (.zero, .zero)
     for stretch in donors[0].stretches where whole.isEmpty || stretch.lastIndex > whole.lastIndex {
       guard let missing = Self.bridge(from: whole, to: stretch, donors) else {

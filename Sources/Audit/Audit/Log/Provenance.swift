@@ -42,6 +42,8 @@ package struct Provenance: Hashable, Sendable {
   package var chainHash: Digest256?
   /// Digest of the ledger after that batch; nil if the report rebuilt no ledger.
   package var ledgerDigest: Digest256?
+  /// What the report has not read or not replayed; nil if it has taken no shortcut.
+  package var shortcuts: Shortcuts?
   /// When the report was created, nanoseconds since 1970; nil unless the caller sets it. Reports
   /// never read a clock.
   package var madeAtNanoseconds: Int64?
@@ -114,6 +116,7 @@ extension AgreedLog {
     provenance.lastIndex = last
     provenance.chainHash = base.place(last)?.hash
     provenance.ledgerDigest = ledgerDigest
+    provenance.shortcuts = shortcuts
     return provenance
   }
 }
@@ -146,7 +149,7 @@ extension Provenance {
       chainHash.map { "chain hash \($0.hexadecimal)" },
       ledgerDigest.map { "ledger digest \($0.hexadecimal)" },
     ].compactMap(\.self).joined(separator: ", ")
-    return end.isEmpty ? lines : lines + [end]
+    return (end.isEmpty ? lines : lines + [end]) + (shortcuts?.lines ?? [])
   }
 
   /// ``lines`` as the last section of a report.
@@ -177,7 +180,7 @@ extension Provenance: JSONObject {
       + [
         "inputs": inputs, "last_index": lastIndex, "chain_hash": chainHash,
         "ledger_digest": ledgerDigest,
-      ]
+      ] + (shortcuts?.json ?? [:])
   }
 }
 

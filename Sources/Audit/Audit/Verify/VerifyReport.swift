@@ -51,7 +51,7 @@ package struct NodeVerification: Sendable {
         directory: source.log, isLedger: true, marking: marking, since: since, in: files,
         meter: meter, claims: options.claimsPath,
         spreading: SpreadPlan(
-          claims: "\(source.data)/\(SegmentClaims.directoryName)", wantedCount: options.threadCount,
+          claims: source.claims, wantedCount: options.threadCount,
           coreCount: options.coreCount), replay: options.replay
       )
       failure = nil

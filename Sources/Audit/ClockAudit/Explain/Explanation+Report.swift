@@ -46,13 +46,18 @@ extension Explanation: Report {
   }
 
   /// What went on within a minute of the operation.
-  private var surroundings: [String] {
+  private var nearby: [String] {
     let leaders: [String] = elections.map {
       "Node \($0.stamp.node.rawValue) became the leader of term \($0.term.rawValue) at "
         + "\(ReportText.time($0.stamp.correctedNanoseconds))."
     }
-    return leaders + timeNotes + episodes.map(\.finding)
+    let found: [String] = leaders + clockNotes
+    let none: String = "There was no election, and no clock is known to have been wrong."
+    return (found.isEmpty ? [none] : found) + (surroundings?.samplingNote.map { [$0] } ?? [])
   }
+
+  private var elections: [(stamp: Stamp, term: Term)] { surroundings?.elections ?? [] }
+  private var clockNotes: [String] { surroundings?.clockNotes ?? [] }
 
   package var sections: [ReportSection] {
     var sections: [ReportSection] = [
@@ -83,11 +88,7 @@ extension Explanation: Report {
           table: eventTable(related.map { ($0.event, $0.relation.rawValue) })))
     }
     sections.append(refusalSection)
-    if decided != nil {
-      let none: String = "There was no election, and no clock is known to have been wrong."
-      sections.append(
-        ReportSection("Within a minute", surroundings.isEmpty ? [none] : surroundings))
-    }
+    if decided != nil { sections.append(ReportSection("Within a minute", nearby)) }
     let omitted: [String] =
       omittedCount == 0 ? [] : ["\(ReportText.count(omittedCount, "further event")) not listed."]
     return sections + [ReportSection(sentences: omitted + statement.lines), provenance.section]
@@ -174,7 +175,7 @@ extension Explanation: Report {
           "term": $0.term,
         ] as JSONMembers
       },
-      "clocks": timeNotes + episodes.map(\.finding),
+      "clocks": clockNotes + (surroundings?.samplingNote.map { [$0] } ?? []),
     ]
     return found + statement.json + ["provenance": provenance]
   }

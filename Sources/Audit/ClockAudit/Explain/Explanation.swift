@@ -3,6 +3,7 @@ import Bytes
 import HybridTime
 import Ledger
 package import LedgerRecords
+import Reports
 import SegmentLog
 
 /// What happened to the operation with one id, and what went on around it.
@@ -20,8 +21,6 @@ package struct Explanation: Sendable {
 
   /// The most related events and refusals that are listed.
   static let listedCountMax: Int = 1000
-  /// How far before and after the operation elections and clocks are reported, in nanoseconds.
-  static let nearNanoseconds: Int64 = 60_000_000_000
 
   let id: TransactionID
   /// The request that decided the operation; nil if the log has none.
@@ -32,13 +31,10 @@ package struct Explanation: Sendable {
   /// The refusals of requests with the id, from the nodes' journals.
   fileprivate(set) var refusals: [NodeEvent] = []
   fileprivate(set) var journalCount: Int = 0
-  /// The first batch of each new term nearby.
-  fileprivate(set) var elections: [(stamp: Stamp, term: Term)] = []
-  fileprivate(set) var episodes: [ClockEpisode] = []
-  /// Sentences about steps and contradictions that concern its time.
-  fileprivate(set) var timeNotes: [String] = []
+  /// Nil if the log has no such operation.
+  fileprivate(set) var surroundings: Surroundings?
   let statement: CommittedStatement
-  let provenance: Provenance
+  fileprivate(set) var provenance: Provenance
 }
 
 extension AgreedLog {
@@ -50,19 +46,27 @@ extension AgreedLog {
       id: id, statement: statement(isPendingShown: true), provenance: provenance(through: lastIndex)
     )
     readRefusals(into: &made)
-    guard let first = try firstRequests(of: [id], through: lastIndex).first else { return made }
-    var originals: Set<TransactionID> = []
-    var open: Set<TransactionID> = first.operation.referencedIDs
-    // Each pass reads the log again. An annotation of a refund of a capture of a hold needs three.
-    for _ in 0..<4 where !open.isEmpty {
-      originals.formUnion(open)
-      open = Set(
-        try firstRequests(of: open, through: first.index).flatMap(\.operation.referencedIDs)
-      )
-      .subtracting(originals)
+    if let first = try firstRequests(of: [id], through: lastIndex).first {
+      var originals: Set<TransactionID> = []
+      var start: LogIndex = first.index
+      var open: Set<TransactionID> = first.operation.referencedIDs
+      // An annotation of a refund of a capture of a hold needs three rounds.
+      for _ in 0..<4 where !open.isEmpty {
+        originals.formUnion(open)
+        let found = try firstRequests(of: open, through: first.index)
+        start = min(start, found.first?.index ?? start)
+        open = Set(found.flatMap(\.operation.referencedIDs)).subtracting(originals)
+      }
+      let parts: [ClosedRange<LogIndex>] = try batches(about: originals.union([id]), from: start)
+      let members: MembershipChange? = try readFamily(
+        of: originals.subtracting([id]), in: parts, into: &made)
+      if let event = made.decided?.event {
+        let found: Surroundings = try surroundings(of: event, members: members)
+        made.surroundings = found
+        made.decided = (event, found.moment)
+      }
     }
-    try readFamily(of: originals.subtracting([id]), into: &made)
-    if let event = made.decided?.event { try readSurroundings(of: event, into: &made) }
+    made.provenance = provenance(through: lastIndex)
     return made
   }
 
@@ -71,23 +75,77 @@ extension AgreedLog {
   ) throws(AuditError) -> [(operation: ClientOperation, index: LogIndex)] {
     var open: Set<TransactionID> = ids
     var found: [(operation: ClientOperation, index: LogIndex)] = []
-    try forEachBatch(through: limit) { header, records in
-      var cursor = RecordCursor(records)
-      while let record = try? cursor.next(in: records) {
-        guard let client = try? ClientRecord(record, in: records),
-          open.remove(client.id(in: records)) != nil
-        else { continue }
-        found.append((client.operation(in: records), header.index))
+    for part in stretches(of: ids.map { .id($0.indexedBytes) }) where !open.isEmpty {
+      try forEachBatch(from: part.lowerBound, through: min(part.upperBound, limit)) {
+        header, records in
+        var cursor = RecordCursor(records)
+        while let record = try? cursor.next(in: records) {
+          guard let client = try? ClientRecord(record, in: records),
+            open.remove(client.id(in: records)) != nil
+          else { continue }
+          found.append((client.operation(in: records), header.index))
+        }
+        return open.isEmpty ? .stop : .proceed
       }
-      return open.isEmpty ? .stop : .proceed
     }
     return found
   }
 
-  /// Replays the log for the operation, its originals, and all that refers to one of them.
+  /// Returns the batches with a request that has one of the ids, that refers to such a request, or
+  /// that ends its hold. It does not look at outcomes, so some of them may be unrelated.
+  private func batches(
+    about given: Set<TransactionID>, from start: LogIndex
+  ) throws(AuditError) -> [ClosedRange<LogIndex>] {
+    var ids: Set<TransactionID> = given
+    var sequences: Set<EventSequence> = []
+    var found: [ClosedRange<LogIndex>] = []
+    var canExpire: Bool = false
+    var next: LogIndex = start
+    func take(_ header: BatchHeader, _ records: borrowing RawSpan) {
+      var cursor = RecordCursor(records)
+      var sequence: EventSequence = header.firstSequence
+      while let record = try? cursor.next(in: records) {
+        defer { sequence = sequence.next }
+        if let client = try? ClientRecord(record, in: records) {
+          let isNamed: Bool = given.contains(client.id(in: records))
+          guard isNamed || !record.isPayment else { continue }
+          let operation: ClientOperation = client.operation(in: records)
+          guard isNamed || !operation.referencedIDs.isDisjoint(with: ids) else { continue }
+          ids.insert(operation.id)
+          sequences.insert(sequence)
+          canExpire = canExpire || operation.members.contains { $0.newTimeoutSeconds != nil }
+        } else {
+          guard record.kind == .expiry, let expiry = try? HoldExpiry(record.body, in: records),
+            sequences.contains(expiry.hold.sequence)
+          else { continue }
+        }
+        found.append(header.index...header.index)
+      }
+      next = header.index.next
+    }
+    let subjects: [LookupSubject] =
+      given.map { .id($0.indexedBytes) } + [.account(ClientOperation.unnamedAccounts)]
+    for part in stretches(of: subjects) where !canExpire && part.upperBound >= next {
+      try forEachBatch(from: max(part.lowerBound, next), through: part.upperBound) {
+        take($0, $1)
+        return .proceed
+      }
+    }
+    // No index has the expiries.
+    try forEachBatch(from: next, through: canExpire ? lastIndex : .zero) {
+      take($0, $1)
+      return .proceed
+    }
+    return found.united
+  }
+
+  /// Reads the outcomes of the operation, its originals, and all that refers to one of them.
+  /// Returns the cluster's members.
   private func readFamily(
-    of originals: Set<TransactionID>, into made: inout Explanation
-  ) throws(AuditError) {
+    of originals: Set<TransactionID>, in parts: [ClosedRange<LogIndex>],
+    into made: inout Explanation
+  ) throws(AuditError) -> MembershipChange? {
+    var members: MembershipChange?
     var ids: Set<TransactionID> = originals.union([made.id])
     var sequences: Set<EventSequence> = []
     func relation(of event: AppliedEvent, _ records: borrowing RawSpan, to target: TransactionID)
@@ -107,7 +165,8 @@ extension AgreedLog {
         && !client.operation(in: records).referencedIDs.isDisjoint(with: ids)
       return refers ? .related : nil
     }
-    _ = try replay(through: lastIndex, listing: .all) { header, records, outcomes, ledger in
+    _ = try replay(parts: parts, listing: .all) { header, records, outcomes, ledger in
+      members = ledger.cluster.membership
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         guard let relation = relation(of: event, records, to: made.id) else { continue }
@@ -125,43 +184,8 @@ extension AgreedLog {
           made.related.append((logged, relation))
         }
       }
-      return .proceed
     }
-  }
-
-  /// Reads the elections and the clocks near an event, and what the log proves about its time.
-  private func readSurroundings(
-    of event: LoggedEvent, into made: inout Explanation
-  ) throws(AuditError) {
-    let closed: Int64 = event.batchStamp.correctedNanoseconds
-    let near: ClosedRange<Int64> = (closed...closed).widened(by: Explanation.nearNanoseconds)
-    let found: ClosedRange<LogIndex> =
-      batches(during: near.lowerBound..<near.upperBound, through: lastIndex)?
-      .hull(event.index...event.index) ?? event.index...event.index
-    let model: TimeModel = try timeModel(from: found.lowerBound, through: lastIndex)
-    var term: Term = base.place(found.lowerBound.previous)?.term ?? .zero
-    var finders: [NodeID: EpisodeFinder] = [:]
-    try forEachBatch(from: found.lowerBound, through: found.upperBound) { header, records in
-      defer { term = header.term }
-      guard header.stamp.hybrid.era == event.batchStamp.hybrid.era else { return .proceed }
-      // The first leader of a log has replaced none.
-      if header.term > term, term > .zero { made.elections.append((header.stamp, header.term)) }
-      guard !model.steps.contains(where: { $0.discredits(header.stamp) }) else { return .proceed }
-      var cursor = RecordCursor(records)
-      while let record = try? cursor.next(in: records), let stamp = try? record.stamp(in: records) {
-        finders[stamp.node, default: EpisodeFinder()].take(
-          SkewSample(stamp, sequence: .zero, isPayment: record.isFromClient))
-      }
-      return .proceed
-    }
-    made.episodes = finders.sorted { $0.key < $1.key }.flatMap(\.value.episodes)
-    let moment: PaymentMoment = model.moment(of: event.stamp, batchStamp: event.batchStamp)
-    made.decided = (event, moment)
-    made.timeNotes =
-      model.steps.filter {
-        $0.events.contains(event.sequence) || near.contains($0.stamp.correctedNanoseconds)
-      }
-      .map(\.sentence) + model.contradictions.filter { $0.times.overlaps(near) }.sentences
+    return members
   }
 
   private func readRefusals(into made: inout Explanation) {

@@ -8,6 +8,9 @@ struct SmallestValues<Value: Comparable & Sendable>: Sendable {
 
   init(countMax: Int) { self.countMax = countMax }
 
+  /// No greater value can still be among them; nil while there is room.
+  var limit: Value? { values.count == countMax ? values.last : nil }
+
   /// Takes a value. Returns false if `countMax` of the values before are smaller.
   @discardableResult
   mutating func take(_ value: Value) -> Bool {

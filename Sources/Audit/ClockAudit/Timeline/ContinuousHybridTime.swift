@@ -1,4 +1,5 @@
 import HybridTime
+import Ledger
 
 /// Maps the hybrid times of all eras to one ascending scale, so that a merge that compares only
 /// nanoseconds keeps their order. If an era begins below the previous times, its wall times are
@@ -17,7 +18,7 @@ struct ContinuousHybridTime {
   mutating func position(_ time: HybridTimestamp) -> Int64 {
     if time.era > era {
       (era, shiftBefore) = (time.era, shift)
-      shift = max(0, last &- time.wallNanoseconds &+ 1)
+      shift = max(0, last.minus(time.wallNanoseconds).plus(1))
     }
     let position = time.wallNanoseconds &+ (time.era < era ? shiftBefore : shift)
     last = max(last, position)

@@ -11,6 +11,8 @@ struct LastRows {
   /// The number of the first event's rows that are not among the last ones.
   var surplusCount: Int { max(0, rowCount - countMax) }
 
+  var isFull: Bool { rowCount >= countMax }
+
   mutating func append(_ event: Held) {
     // A slice would otherwise keep the memory of all that it has dropped.
     if events.startIndex > events.count + 1024 { events = Array(events)[...] }

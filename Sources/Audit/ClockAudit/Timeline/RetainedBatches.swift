@@ -1,5 +1,6 @@
 import Bytes
 import HybridTime
+import LedgerRecords
 import Reports
 
 /// The position of a waiting event's record, and the event's outcome.
@@ -16,6 +17,8 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   var rowCount: Int32 = 0
   /// Whether a client has sent the event.
   var isOperation: Bool = false
+
+  var record: Record { Record(kindNumber: kindNumber, body: Int(bodyStart)..<Int(bodyEnd)) }
 }
 
 /// Records of batches that are kept while some of their events wait to be shown.

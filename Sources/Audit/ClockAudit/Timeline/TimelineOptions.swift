@@ -67,6 +67,17 @@ package struct TimelineOptions: Sendable {
   /// Whether only some of the rows are shown.
   var isCut: Bool { limit < .max || last != nil }
 
+  /// Whether so few rows are asked for that a part of the log may be enough.
+  package var isSmall: Bool {
+    guard !groupsUncertain, filter.operations.clauses.isEmpty else { return false }
+    guard let last else { return limit <= Self.smallCountMax }
+    // The rows of an account and those of all events depend on earlier holds.
+    return last <= Self.smallCountMax && account == nil && !showsAll && !showsJournals
+      && (order == .corrected || order == .log)
+  }
+
+  private static let smallCountMax: Int = 100_000
+
   /// Whether particular operations are asked for, which are then shown even if they move no money.
   var isSelective: Bool {
     filter.id != nil || filter.principal != nil || !filter.operations.clauses.isEmpty

@@ -83,6 +83,22 @@ struct TimelinePass<Files: LogFileSystem> {
     return membersEver.union(stamped).sorted()
   }
 
+  /// The corrected time after which no event can be among the first rows any more; nil if that is
+  /// not known yet.
+  var firstRowsEnd: Int64? {
+    options.order == .corrected && journals.isEmpty && eras.shift == 0 ? first?.limit : nil
+  }
+
+  /// The timestamps of the last rows so far; nil while there are fewer than were asked for.
+  var lastStamps: [Stamp]? {
+    guard let last, last.isFull else { return nil }
+    return last.events.compactMap { event in
+      let held: HeldEvent = event.entry.payload
+      let records: [UInt8] = retained.batches[Int(held.slot)].records
+      return try? held.record.stamp(in: records.span.bytes)
+    }
+  }
+
   mutating func begin() throws(AuditError) { try printer.begin() }
 
   /// Reads the next batch.
@@ -93,7 +109,9 @@ struct TimelinePass<Files: LogFileSystem> {
     let slot = retained.retain(
       records, index: header.index, isCommitted: isCommitted, stamp: header.stamp)
     batchStamp = header.stamp
-    if let change = MembershipChange(firstOf: records) {
+    // A pass that begins within the log has not seen the last change.
+    let earlier: MembershipChange? = members.isEmpty ? ledger.cluster.membership : nil
+    if let change = MembershipChange(firstOf: records) ?? earlier {
       members = Set(change.voters + change.outgoing + change.learners)
       membersEver.formUnion(members)
     }
@@ -375,6 +393,18 @@ struct TimelinePass<Files: LogFileSystem> {
 
   /// Shows all remaining events after the end of the log.
   mutating func finish() throws(AuditError) {
+    try drainAll()
+    try end()
+  }
+
+  /// Shows the last rows and the summary. Precondition: ``drainAll()`` was called.
+  mutating func end() throws(AuditError) {
+    try showLastRows()
+    try printer.end(summary)
+  }
+
+  /// Puts the remaining events in order, after the end of the log.
+  mutating func drainAll() throws(AuditError) {
     merge.finish(source: 0)
     for number in sources.indices where !sources[number].isJournal {
       sources[number].reorderer.finish()
@@ -383,8 +413,6 @@ struct TimelinePass<Files: LogFileSystem> {
     }
     try readRestOfJournals()
     while let entry = late.next(before: nil) { try show(entry, nil) }
-    try showLastRows()
-    try printer.end(summary)
   }
 
   /// Shows the last rows so far. From then on, all rows are shown.

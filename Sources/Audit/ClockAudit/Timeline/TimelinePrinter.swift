@@ -108,9 +108,7 @@ struct TimelinePrinter {
     summary.shownCount += 1
     if lateness != nil { summary.lateCount += 1 }
     if !batch.isCommitted { summary.uncommittedCount += 1 }
-    let held = entry.payload
-    let record = Record(
-      kindNumber: held.kindNumber, body: Int(held.bodyStart)..<Int(held.bodyEnd))
+    let record = entry.payload.record
     let receiver = Int(entry.key.node.rawValue)
     if !batch.isJournal, record.isPayment || row.movement != nil, !isReceiver[receiver] {
       isReceiver[receiver] = true

@@ -20,7 +20,7 @@ package struct RecoveryPoint: Sendable {
   let lastEventful: LogIndex
   /// The last batch that changed the members; zero if there is none. The change itself is in the
   /// ledger.
-  let membershipIndex: LogIndex
+  package let membershipIndex: LogIndex
   /// The first index of the segment that contains the last batch.
   package let segmentFirst: LogIndex
   /// The ledger's digest before that segment.

@@ -2,6 +2,7 @@ import TerminalKit
 import Bytes
 import FoundationEssentials
 import HostFiles
+import LedgerRecords
 import NIOCore
 import NIOPosix
 import PlainText
@@ -50,7 +51,7 @@ struct RestartBenchmark: Sendable {
   func run() async throws -> BenchSection {
     var plan = settings.nodes
     plan.patience = .seconds(900)
-    plan.prepare = { [settings] in try Self.makeData(settings, in: $0) }
+    plan.prepare = { [settings] in try Self.makeData(settings.sealed, in: $0) }
     return try await withEventLoops { [plan] group in
       try await BenchCluster.running(plan, on: group) { try await measure($0, on: group) }
     }
@@ -116,21 +117,24 @@ struct RestartBenchmark: Sendable {
   }
 
   /// Creates the data directories: one generated log, copied to every node, and hard states that
-  /// certify it.
-  static func makeData(_ settings: RestartSettings, in directories: [String]) throws {
+  /// certify it. Returns samples of its payments.
+  @discardableResult
+  static func makeData(_ settings: EvidenceSettings, in directories: [String]) throws -> [Payment] {
     let files = PosixFileSystem()
     let first = directories[0]
+    var samples: [Payment] = []
     for (number, own) in zip(1..., directories) {
       try files.createDirectory(own)
       var hardState = try HardStateFile(
         files, directory: own, clusterID: BatchMaker.cluster, logIsEmpty: true,
         newDirectoryID: UInt64(number))
-      let last =
-        number == 1
-        ? try SealedLog(settings.sealed, in: first + "/log").lastIndex : try copy(first, to: own)
+      let log: SealedLog? = number == 1 ? try SealedLog(settings, in: first + "/log") : nil
+      samples += log?.samples ?? []
+      let last = try log?.lastIndex ?? copy(first, to: own)
       try hardState.write(
         HardState(term: Term(1), knownDurable: last, directoryID: hardState.state.directoryID))
     }
+    return samples
   }
 
   private static func copy(_ first: String, to own: String) throws -> LogIndex {

@@ -104,7 +104,8 @@ struct AuditCommand: AsyncParsableCommand {
     help: """
       Measure only this report; repeatable. Default: ledger, verify, replay, timeline, skew. \
       "effects" is skew with --effects, within the default memory and without a limit. \
-      "period" is skew for a 24th of the log.
+      "period" is skew for a 24th of the log. "questions" replaces the others: it compares explain \
+      and short timelines with ledger, in a node's directory and in a backup.
       """)
   var reports: [String] = []
 
@@ -137,8 +138,12 @@ struct AuditCommand: AsyncParsableCommand {
     let program = program ?? Files.sibling("syncpay-audit")
     settings.hasCheckouts = checkouts
     let benchmark = AuditBenchmark(settings, program: program, reports: reports)
+    let questions = QuestionsBenchmark(settings, program: program)
     try await shared.report {
       try await MeasuredProgram.check(at: program)
+      guard !reports.contains("questions") else {
+        return [try await questions.run()]
+      }
       return [try await benchmark.run()]
     }
   }

@@ -126,9 +126,17 @@ struct SnapshotReader<File: LogFile>: ~Copyable {
     return (cluster, EventSequence(word(48, in: header.span.bytes)))
   }
 
+  private var pointCount: Int { blocks.prefix { $0.kind == .point }.count }
+
   /// Reads the recovery point and the ledger, and checks that they match.
   consuming func read() throws(SnapshotProblem) -> LoadedSnapshot {
-    let pointCount = blocks.prefix { $0.kind == .point }.count
+    let point = try readPoint()
+    let ledger = try readLedger(blocks[pointCount...])
+    guard point.isOf(ledger) else { throw .otherLedger }
+    return LoadedSnapshot(point: point, ledger: ledger)
+  }
+
+  mutating func readPoint() throws(SnapshotProblem) -> RecoveryPoint {
     guard pointCount <= SnapshotFormat.pointBlockCountMax else { throw .length(byteCount) }
     var pointBytes: [UInt8] = []
     for block in blocks[..<pointCount] {
@@ -143,9 +151,7 @@ struct SnapshotReader<File: LogFile>: ~Copyable {
       throw .malformed(error, offset: UInt64(SnapshotFormat.headerByteCount))
     }
     guard point.applied.index == applied else { throw .misnamed(found: point.applied.index) }
-    let ledger = try readLedger(blocks[pointCount...])
-    guard point.isOf(ledger) else { throw .otherLedger }
-    return LoadedSnapshot(point: point, ledger: ledger)
+    return point
   }
 
   private mutating func readLedger(

@@ -59,6 +59,26 @@ package struct StateDirectory<FileSystem: LogFileSystem>: Sendable {
     }
   }
 
+  /// Returns the last batch of each snapshot that can be opened, and the last one up to there that
+  /// has changed the members. The newest snapshot comes first.
+  package func points() -> [(
+    path: String, index: LogIndex, hash: Digest256, memberChange: LogIndex
+  )] {
+    let names: [String] = (try? files.list(path + "/snapshots")) ?? []
+    return names.compactMap { SnapshotID(fileName: $0) }.sorted(by: >).compactMap { id in
+      try? withSnapshotFile(id) { file, cluster, _ in
+        var reader = try SnapshotReader(file, clusterID: cluster, id: id)
+        let point: RecoveryPoint = try reader.readPoint()
+        return (
+          "\(path)/snapshots/\(id)", id.applied, point.lastBatch.header.hash, point.membershipIndex
+        )
+      }
+    }
+  }
+
+  /// Loads the ledger of a snapshot.
+  package func ledger(of id: SnapshotID) throws -> LedgerState { try load(id).ledger }
+
   /// Opens and checks a snapshot. A file of ids that a merge has extended beyond it is omitted, and
   /// a restore rebuilds those ids.
   package func contents(of id: SnapshotID, results ranges: [ClosedRange<EventSequence>]) throws
