@@ -159,6 +159,24 @@ import Testing
       summary.lateCount == 0 && transcript.events.first?.hasPrefix(#"{"sequence":6,"#) == true)
   }
 
+  @Test func `the last minute of a log has nothing from before an earlier step`() throws {
+    var log = TrueLog(seed: 7)
+    try log.set([0, 1, 2], to: 3600 * Self.second)
+    try log.pay(count: 5)
+    try log.set([0, 1, 2], to: 0)
+    try log.step()
+    try log.set([], to: 0, pause: 100 * Self.second)
+    try log.pay(count: 3)
+    try log.cluster.write(1, log.cluster.batches, seals: false)
+    let opened = try openLog(log.cluster.all)
+    var options = SkewOptions()
+    let start = try opened.time(beforeEnd: 60 * Self.second)
+    options.period = start..<Int64.max
+    options.eraMin = try opened.era(at: start)
+    let report = try opened.skew(options)
+    #expect(report.paymentCount == 3 && !report.verdict.isViolation)
+  }
+
   @Test func `a period that the log does not cover passes no check`() throws {
     let log = try log(nil, seed: 4)
     let (start, end) = (TestCluster.start, log.now)

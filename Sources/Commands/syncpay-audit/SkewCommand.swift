@@ -157,7 +157,11 @@ struct SkewCommand: ParsableCommand {
     let log = try shared.open()
     defer { printNotes(log) }
     let report = try syncpay_audit.run { () throws(AuditError) in
-      if let past { options.period = try log.time(beforeEnd: past)..<Int64.max }
+      if let past {
+        let start: Int64 = try log.time(beforeEnd: past)
+        options.period = start..<Int64.max
+        options.eraMin = try log.era(at: start)
+      }
       return try log.skew(options)
     }
     if let html {

@@ -79,7 +79,7 @@ extension ArrowTable {
   }
 
   fileprivate func moment(_ stamp: Stamp, _ header: BatchHeader) {
-    let moment = PaymentMoment(stamp, batchStamp: header.stamp)
+    let moment = TimeModel().moment(of: stamp, batchStamp: header.stamp)
     time(stamp.correctedNanoseconds)
     integer(stamp.correctedNanoseconds)
     integer(stamp.reading.boundNanoseconds)
@@ -141,7 +141,7 @@ struct EventRows {
         id: operation?.id.bytes, operation: operation, isPlain: applied.record.kind == .payment)
       if let operations { Self.add(event, applied.outcome, named, to: operations) }
       guard let entries else { continue }
-      let moment: PaymentMoment = PaymentMoment(event.stamp, batchStamp: header.stamp)
+      let moment: PaymentMoment = TimeModel().moment(of: event.stamp, batchStamp: header.stamp)
       for one in named {
         let entry = BookEntry(one, of: operation, id: event.id, stamp: event.stamp, moment)
         for column in EntryColumn.all { column.add(entry, entries) }

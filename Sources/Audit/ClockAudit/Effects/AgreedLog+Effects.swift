@@ -55,7 +55,8 @@ extension AgreedLog {
     // A changed result can change later ones.
     let times: Range<Int64> = from..<max(to.plus(1), scope.period?.upperBound ?? .max)
     let recording: Recording = try record(
-      batches(during: times, through: scope.limit), counting: nil, options)
+      batches(during: times, from: firstBatch(era: options.eraMin), through: scope.limit),
+      counting: nil, options)
     let operations: RecordedOperations = recording.operations
     let known: [ClockEpisode] = episodes
     func episode(of stamp: Stamp) -> Int? { busy.first { known[$0].contains(stamp) } }
@@ -120,6 +121,7 @@ extension AgreedLog {
   ) throws(AuditError) -> Recording {
     var made = Recording(first: batches?.lowerBound ?? base.firstIndex)
     made.operations.period = period
+    made.operations.eraMin = options.eraMin
     _ = try replay(through: batches?.upperBound ?? .zero, isPartial: true, listing: .all) {
       header, records, outcomes, ledger in
       guard header.index >= made.first else {

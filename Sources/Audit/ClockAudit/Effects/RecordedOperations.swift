@@ -26,6 +26,8 @@ struct RecordedOperations: Sendable {
   /// The corrected times of the operations that count, or nil for all. The batches at the ends of a
   /// period have others too, which are applied but not reported.
   var period: Range<Int64>?
+  /// See ``SkewOptions/eraMin``.
+  var eraMin: UInt32 = 0
   private var bytes: [UInt8] = []
   /// Where each record begins in `bytes`, and where the last one ends.
   private var recordOffsets: [Int] = [0]
@@ -42,7 +44,9 @@ struct RecordedOperations: Sendable {
 
   /// Returns whether an operation belongs to the report.
   func isCounted(_ index: Int) -> Bool {
-    period?.contains(stamp(index).correctedNanoseconds) ?? true
+    guard let period else { return true }
+    let stamp: Stamp = stamp(index)
+    return period.contains(stamp.correctedNanoseconds) && stamp.hybrid.era >= eraMin
   }
 
   /// Starts the recording at the batch that follows this ledger's state.

@@ -14,6 +14,8 @@ package struct SkewOptions: Sendable {
 
   /// If set, only events with these corrected times count, nanoseconds since 1970.
   package var period: Range<Int64>?
+  /// The first era of the period. The times of an earlier one may lie in the period too.
+  package var eraMin: UInt32 = 0
   /// If set, compare the payments' bounds with this tolerance.
   package var tolerance: ClockTolerance?
   /// Clock errors to inject, to show their effect on the order of payments.

@@ -44,7 +44,8 @@ extension AgreedLog {
   func scope(of options: SkewOptions, through limit: LogIndex) throws(AuditError) -> SkewScope {
     var (first, last) = (base.firstIndex, limit)
     if let period = options.period {
-      let found: ClosedRange<LogIndex>? = batches(during: period, through: limit)
+      let start: LogIndex = firstBatch(era: options.eraMin)
+      let found: ClosedRange<LogIndex>? = batches(during: period, from: start, through: limit)
       (first, last) = (found?.lowerBound ?? first, found?.upperBound ?? .zero)
     }
     var scope = SkewScope(period: options.period, first: first, last: last, limit: limit)
