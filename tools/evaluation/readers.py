@@ -73,11 +73,20 @@ def sandbox(lab: Lab) -> list[Table]:
 
 
 def audits(lab: Lab) -> list[Table]:
-    names = "ledger", "verify", "replay", "timeline", "skew", "period"
+    names = "ledger", "verify", "replay", "skew", "period"
     options = ["--runs=1", *(f"--report={name}" for name in names)]
     large, tiny = (lab.whole("audit", *options, "--batch", size) for size in (1000, 1))
     body = [
         [f"`{one['report']}`", one["seconds"], other["seconds"], one["resident_mb"]]
         for one, other in zip(tiny, large, strict=True)
     ]
-    return [Table(["report", *BY_BATCH_SIZE, "memory, MB"], body)]
+    rows = lab.whole("audit", "--report=questions", "--batch", 1)
+    half = len(rows) // 2
+    questions = [
+        [node["report"], node["seconds"], backup["seconds"]]
+        for node, backup in zip(rows[:half], rows[half:], strict=True)
+    ]
+    return [
+        Table(["report", *BY_BATCH_SIZE, "memory, MB"], body),
+        Table(["report", "seconds, a stopped node", "its backup"], questions),
+    ]
