@@ -113,7 +113,8 @@ def test_a_proposal_is_booked_once_whatever_is_repeated(start, tmp_path):
     (tmp_path / "b").write_text(bank.csv(entries[1:], 650))
 
     def propose(*files):
-        report = reconcile(cluster, *(tmp_path / name for name in files), "--propose", proposal)
+        words = "--propose", proposal, "--signs=amount"
+        report = reconcile(cluster, *(tmp_path / name for name in files), *words)
         return report, [row["value_date"] for row in csv.DictReader(proposal.open())]
 
     assert propose("a")[1] == ["2025-11-11", "2025-11-12", "2025-11-12"]
@@ -294,15 +295,54 @@ def test_recorded_proposals_exports_and_rows_are_recognized(start, tmp_path):
     assert "scheme" in cli(cluster, "pay", "--file", "-", input=other, status=64)
 
 
+def proposed(cluster, tmp_path, rules, *words):
+    """Reconciles the file `statement`, and returns the report and the proposed rows."""
+    (tmp_path / "rules").write_text("text,account\n" + rules)
+    words += "--account=bank", "--as=json", "--signs=amount", tmp_path / "statement"
+    words += f"--propose={tmp_path}/new", f"--rules={tmp_path}/rules"
+    report = json.JSONDecoder().raw_decode(cli(cluster, "reconcile", *words, status=1))[0]
+    return report, list(csv.DictReader((tmp_path / "new").open()))
+
+
 def test_an_entry_that_the_ledger_has_months_away_is_withheld(start, tmp_path):
     cluster = start(1)
-    operate(cluster.http(), [
-        mirrored(-5000, "2025-03-01", "cheques"), mirrored(-400, "2025-12-01", "fees"),
-        mirrored(-7000, "2025-12-01", "supplier", reference="Invoice 77812"),
-    ])  # fmt: skip
-    rows = "-50,Cheque", "-70,Paid invoice 77812", "-4,Fee"
-    (tmp_path / "july").write_text("Date,Amount,Text" + "".join(f"\n2025-07-09,{r}" for r in rows))
-    words = "--account=bank", "--as=json", f"--propose={tmp_path}/new", tmp_path / "july"
-    report = json.JSONDecoder().raw_decode(cli(cluster, "reconcile", *words, status=1))[0]
+    later = mirrored(-7000, "2025-12-01", "supplier", transaction_id="later")
+    operate(cluster.http(), [mirrored(-5000, "2025-03-01", "cheques"), later])
+    rows = "-50,Fee", "-70,Fee", "-4,Fee"
+    text = "Date,Amount,Text" + "".join(f"\n2025-07-09,{row}" for row in rows)
+    (tmp_path / "statement").write_text(text)
+    report, [row] = proposed(cluster, tmp_path, "fee,costs/bank")
     assert [one["amount"] for one in report["withheld"]] == ["-50.00", "-70.00"]
-    assert ",4.00," in (tmp_path / "new").read_text()
+    assert (row["sender"], row["amount"]) == ("costs/bank", "4.00")
+    (tmp_path / "statement").write_text("Date,Amount,Text,Balance\n2025-07-09,-4,Fee,-54")
+    report, rows = proposed(cluster, tmp_path, "")
+    [withheld] = report["withheld"]
+    assert not rows and "later of 2025-12-01 is not matched" in withheld["why"]
+    assert sum("such as fees and interest" in note for note in report["notes"]) == 1
+    assert len(proposed(cluster, tmp_path, "", *withheld["option"].split())[1]) == 1
+
+
+def test_a_held_withdrawal_is_not_proposed_and_matches_by_its_annotation(start, tmp_path):
+    cluster = start(1)
+    http = cluster.http()
+    today = http.get("/v1/periods").json()["today"]
+    holds = [
+        payment(name, "bank", "75", type="hold", currency="EUR", transaction_id=name)
+        for name in ("ann", "bob")
+    ]
+    operate(http, holds)
+    rows = f"{today},-75,Transfer B-5521,-75\n{today},-75,Transfer B-5522,-150\n{today},-1,Fee,-151"
+    (tmp_path / "statement").write_text("Date,Amount,Text,Balance\n" + rows)
+    report, rows = proposed(cluster, tmp_path, "transfer")
+    assert not rows and all("hold" in one["why"] for one in report["withheld"])
+    operate(http, [
+        {"type": "annotate", "operation": "ann", "metadata": {"bank_reference": "B-5522"}},
+        {"type": "capture", "hold": "ann", "transaction_id": "first"},
+        {"type": "capture", "hold": "bob", "transaction_id": "second"},
+        {"type": "annotate", "operation": "second", "metadata": {"trace": "B-0000"}},
+        {"type": "annotate", "operation": "second", "metadata": {"trace": "B-5521"}},
+    ])  # fmt: skip
+    report, [row] = proposed(cluster, tmp_path, "")
+    matches = [(one["ledger"][0]["id"], one["why"]) for one in items(report, "matched")]
+    assert matches == [("second", "annotation"), ("first", "annotation")]
+    assert row["amount"] == "1.00"

@@ -5,15 +5,16 @@ import Testing
 
 /// Paying the proposals brings the account to the bank's balance.
 @Suite struct ProposalTests {
-  /// `SYNCPAY_BANK_SEEDS=1000-1199` tries others.
-  private static let seeds = (ProcessInfo.processInfo.environment["SYNCPAY_BANK_SEEDS"] ?? "0-19")
-    .split(separator: "-").compactMap { UInt64($0) }
+  /// The first ones have equal amounts that compete for one match, or batches that come apart.
+  private static let bankSeeds =
+    [1053, 1099, 1120, 1191, 15_476_214] + seeds("SYNCPAY_BANK_SEEDS", count: 20)
 
   @Test(arguments: [true, false])
-  func `no series of downloads books an entry twice`(isStable: Bool) throws {
+  func `no series of downloads books an entry twice, even if all fit a rule`(isStable: Bool) throws
+  {
     var counts = (proposed: 0, withheld: 0, atEnd: 0)
-    // The first ones have equal amounts that compete for one match, or batches that come apart.
-    for seed in [1053, 1099, 1120, 1191, 15_476_214] + (Self.seeds[0]...Self.seeds[1]) {
+    let rules = feeRules + "\norder\ntransfer\nbatch"
+    for seed in Self.bankSeeds {
       var bank = SeededBank(seed: seed, isStable: isStable)
       var (paid, files, today, isLast) = ([Movement](), [String](), 0, false)
       while !isLast {
@@ -29,7 +30,7 @@ import Testing
         let given = files.suffix(isLast ? 1 : max(bank.draw(0...3), 1)).shuffled(
           using: &bank.chance)
         let scene = try Scene(files: given, ledger: own + paid)
-        let (new, withheld) = (try scene.proposed(), Proposal(scene.result).withheld)
+        let (new, withheld) = (try scene.proposed(rules), try scene.proposal(rules).withheld)
         paid += new
         var context: Comment { "seed \(seed), day \(today):\n\(scene.text(.table))" }
         let surplus = bank.known(on: today).surplus(in: own + paid)
@@ -58,6 +59,37 @@ import Testing
     #expect(counts.withheld * 3 < counts.proposed * 2)
   }
 
+  @Test(arguments: [true, false], ["", feeRules])
+  func `no series of downloads books what the ledger has in another form`(
+    isStable: Bool, rules: String
+  ) throws {
+    var proposedCount = 0
+    for seed in Self.bankSeeds {
+      var bank = SeededBank(seed: seed, isStable: isStable)
+      bank.addOtherForms()
+      var (paid, files, today) = ([Movement](), [String](), 0)
+      while today < SeededBank.lastDay {
+        let from = today + 1 - bank.draw(0...10)
+        today = min(today + bank.draw(1...6), SeededBank.lastDay)
+        let format = SeededBank.Format.allCases[bank.draw(0...(isStable ? 3 : 5))]
+        guard let file = bank.download(format, from...today) else { continue }
+        files.append(file)
+        let own = bank.entries.filter { $0.issued ?? .max <= today }.map {
+          booked("own-\($0.number)", $0.issued ?? 0, $0.amounts[0])
+        }
+        let scene = try Scene(
+          files: files.suffix(bank.draw(1...3)),
+          ledger: own + bank.otherForms.filter { $0.date <= day(today) } + paid)
+        let holds = bank.holds.filter { $0.days.contains(today) }.map { 100 * $0.amount }
+        paid += try scene.proposed(rules, holds: holds)
+        let surplus = bank.known(on: today).surplus(in: own + paid)
+        try #require(surplus == [], "seed \(seed), day \(today):\n\(scene.text(.table))")
+      }
+      proposedCount += paid.count
+    }
+    #expect(proposedCount >= Self.bankSeeds.count / (rules.isEmpty ? 4 : 1))
+  }
+
   private func csv(_ rows: String...) -> String {
     "Date,Amount,Text\n" + rows.map { "2026-\($0)\n" }.joined()
   }
@@ -66,12 +98,12 @@ import Testing
     let ledger = [booked("a", -11, -340), booked("b", -9, -125), booked("c", -3, -60)]
     let entries = [(10, -340, "cheque"), (12, -125, "cheque"), (20, -4, "fee")]
     let both = try Scene(statement(opening: -60, entries), ledger: ledger)
-    #expect(try both.proposed().map(\.amount) == [400] && Proposal(both.result).withheld.isEmpty)
-    for file in [statement(entries), csv("01-10,-340,x", "01-12,-125,x", "01-20,-4,x")] {
+    #expect(try both.proposed().map(\.amount) == [400] && both.proposal().withheld.isEmpty)
+    for file in [statement(entries), csv("01-10,-340,fee", "01-12,-125,fee", "01-20,-4,fee")] {
       let scene = try Scene(file, ledger: ledger)
-      let withheld = Proposal(scene.result).withheld
+      let withheld = try scene.proposal().withheld
       #expect(try scene.proposed().map(\.amount) == [400] && withheld.count == 2)
-      #expect(Proposal(scene.result, checked: [withheld[0].id]).payments.count == 2)
+      #expect(try scene.proposal(checked: [withheld[0].id]).payments.count == 2)
     }
   }
 
@@ -84,6 +116,24 @@ import Testing
         .proposed()
     }
     #expect(paid.count == 2)
+  }
+
+  @Test(arguments: [true, false], [true, false])
+  func `a second fee of a day is new if its statement opens after the first`(
+    isBookedByHand: Bool, hasOpenCheque: Bool
+  ) throws {
+    var ledger = hasOpenCheque ? [booked("cheque", 2, -5003)] : []
+    let first = statement(days: 9...9, [(9, -5, "fee")])
+    ledger += isBookedByHand ? [booked("a", 9, -5)] : try Scene(first, ledger: ledger).proposed()
+    #expect(try Scene(first, ledger: ledger).proposed().isEmpty)
+    let second = statement(days: 9...9, opening: -5, [(9, -5, "fee")])
+    let scene = try Scene(second, ledger: ledger)
+    #expect(try scene.proposed().map(\.amount) == [500] && !scene.remarks.contains("differed"))
+    #expect(try scene.proposed("").count == (hasOpenCheque ? 0 : 1))
+    ledger += try scene.proposed()
+    for files in [[first], [second], [first, second]] {
+      #expect(try Scene(files: files, ledger: ledger).proposed().isEmpty)
+    }
   }
 
   @Test func `a late booking with an old date is not taken for its twin`() throws {
@@ -112,23 +162,25 @@ import Testing
     for files in [
       [statement(closing: 9, [(2, 5, "x")])], [first, statement(days: 11...20, opening: 7, [])],
     ] {
-      let proposal = Proposal(try Scene(files: files, ledger: []).result)
+      let proposal = try Scene(files: files, ledger: []).proposal("x")
       #expect(proposal.payments.isEmpty && proposal.withheld.map(\.amount) == [500])
+      let named = try Scene(files: files, ledger: []).proposal(checked: [proposal.withheld[0].id])
+      #expect(named.payments.count == 1)
     }
   }
 
   @Test func `different entries of one amount are neither merged nor matched`() throws {
     let files = [csv("01-03,1,A", "01-15,25,Club B"), csv("01-15,25,Club C")]
-    let paid = try Scene(files[0], ledger: []).proposed()
+    let paid = try Scene(files[0], ledger: []).proposed("a\nclub")
     for given in [files, [files[1]]] {
       let scene = try Scene(files: given, ledger: paid)
       #expect(
-        Proposal(scene.result).withheld.map(\.amount) == [2500]
+        try scene.proposal("club").withheld.map(\.amount) == [2500]
           || scene.items[0].hasPrefix("uncertain"))
       #expect(!scene.result.isExplained)
     }
     let next = try Scene("Date,Amount,Text,Balance\n2026-01-15,25,Club C,51\n", ledger: paid)
-    #expect(try next.proposed().map(\.amount) == [-2500])
+    #expect(try next.proposed("club").map(\.amount) == [-2500])
     let cheque = try Scene(csv("01-09,-9,CHECK 500177"), ledger: [booked("a", 9, -9, "No. 500104")])
     #expect(cheque.items[0].hasPrefix("uncertain"))
     let twice = try Scene(

@@ -1,3 +1,4 @@
+import Foundation
 import LedgerRecords
 import PaymentFiles
 import Reconciliation
@@ -28,6 +29,15 @@ func booked(
   var one = Movement(number: 0, id: id, date: day(number), amount: Int128(-100 * amount))
   (one.reference, one.other, one.endToEndID, one.batchID) = (reference, other, endToEndID, batch)
   return one
+}
+
+let feeRules = "fee\ncharge\ninterest"
+
+/// The seeds in an environment variable such as `1000-1499`, or else the first few.
+func seeds(_ variable: String, count: UInt64) -> ClosedRange<UInt64> {
+  let ends = ProcessInfo.processInfo.environment[variable]?.split(separator: "-")
+    .compactMap { UInt64($0) }
+  return ends.map { $0[0]...$0[1] } ?? 0...count - 1
 }
 
 struct Scene {
@@ -88,15 +98,29 @@ struct Scene {
 
   var remarks: String { result.remarks.joined(separator: "\n") }
 
+  /// `rules` are rows of a file of rules, and `holds` are amounts in cents.
+  func proposal(_ rules: String = feeRules, holds: [Int] = [], checked: Set<String> = []) throws
+    -> Proposal
+  {
+    let text = "text,code,direction,amount_max,account\n" + rules
+    var basis = ProposalBasis()
+    basis.rules = try ProposalRule.all(in: FileInput(Array(text.utf8)), currency: "EUR")
+    basis.holds = holds.map { ProposalBasis.Hold(id: "h\($0)", amounts: [Int128($0)]) }
+    basis.checked = checked
+    return Proposal(result, basis)
+  }
+
   /// The proposal as the ledger has it when it is paid.
-  func proposed() throws -> [Movement] {
-    var file = try PaymentFile(FileInput(Proposal(result).csv(other: "fees")), ReadingOptions())
+  func proposed(_ rules: String = feeRules, holds: [Int] = []) throws -> [Movement] {
+    let text = try proposal(rules, holds: holds).csv(against: "fees")
+    var file = try PaymentFile(FileInput(text), ReadingOptions())
     return try file.next(countMax: .max).map { payment in
       let draft = try payment.draft()
       var one = Movement(
         number: 0, id: draft.id.text, date: Day(text: payment.valueDate.utf8) ?? .first,
         amount: Int128(draft.amountMinorUnits) * (payment[.sender] == "bank" ? -1 : 1))
       one.reference = payment[.reference]
+      one.other = payment[payment[.sender] == "bank" ? .receiver : .sender]
       return one
     }
   }

@@ -15,6 +15,10 @@ struct SeededBank {
     let amounts: [Int]
     /// The day on which the ledger has it without any proposal.
     var issued: Int?
+    /// A word for fees and interest.
+    var kind: String?
+    /// Whether the ledger has its money in another form, so that it must never be proposed.
+    var hasOtherForm = false
 
     func day(asOf today: Int) -> Int { settles.flatMap { $0 <= today ? $0 : nil } ?? day }
   }
@@ -36,6 +40,9 @@ struct SeededBank {
   static let lastDay = 50
 
   private(set) var entries: [Entry] = []
+  private(set) var otherForms: [Movement] = []
+  /// The days on which each hold is open. It is captured on the next.
+  private(set) var holds: [(days: Range<Int>, amount: Int)] = []
   /// Whether ids, days and batches stay as they are, and every download has balances.
   let isStable: Bool
   var chance: SeededGenerator
@@ -56,7 +63,34 @@ struct SeededBank {
       default: break
       }
       if isStable, kind < 3 { entry.issued = nil }
+      if kind < 3 { entry.kind = kind == 1 ? "Interest" : "Fee" }
       entries.append(entry)
+    }
+  }
+
+  /// Adds payouts net of fees, payment runs that span days, and withdrawals that are held first.
+  mutating func addOtherForms() {
+    for number in 0..<6 {
+      let (start, amount) = (draw(12...Self.lastDay - 4), draw(10_000_000...90_000_000))
+      var atBank = [(start + draw(0...3), -amount)]
+      switch number % 3 {
+      case 0:
+        otherForms.append(booked("sales-\(number)", start - draw(0...10), amount))
+        atBank = [(start, amount - amount * draw(1...30) / 100)]
+      case 1:
+        atBank = (0..<draw(2...9)).map { _ in (start + draw(0...3), -draw(10_000_000...20_000_000))
+        }
+        otherForms.append(booked("run-\(number)", start, atBank.reduce(0) { $0 + $1.1 }))
+      default:
+        let end = atBank[0].0 + draw(1...12)
+        holds.append((start..<end, amount))
+        otherForms.append(booked("capture-\(number)", end, -amount))
+      }
+      entries += atBank.enumerated().map {
+        Entry(
+          number: 100 * (number + 1) + $0, appears: $1.0, day: $1.0, amounts: [$1.1],
+          hasOtherForm: true)
+      }
     }
   }
 
@@ -81,7 +115,8 @@ struct SeededBank {
           Row(
             day: entry.day(asOf: today), amounts: amounts,
             id: "B\(format == .notification ? 0 : series)x\(name)",
-            text: (amounts.count > 1 ? "Batch" : ["Order", "Transfer"][wording]) + " n" + name))
+            text: (amounts.count > 1 ? "Batch" : ["Order", "Transfer"][wording]) + " n" + name
+              + (entry.kind.map { " " + $0 } ?? "")))
       }
     }
     rows.sort { $0.day < $1.day }
@@ -152,7 +187,7 @@ struct SeededBank {
   /// The same bank without the entries that nobody knows of yet.
   func known(on today: Int) -> SeededBank {
     var known = self
-    known.entries.removeAll { $0.issued ?? $0.appears > today }
+    known.entries.removeAll { $0.hasOtherForm || $0.issued ?? $0.appears > today }
     return known
   }
 }

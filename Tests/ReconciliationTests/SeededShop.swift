@@ -3,8 +3,9 @@ import LedgerRecords
 import Reconciliation
 
 /// A shop whose bank groups the money differently than its ledger does. The bank nets bills with
-/// credit notes, pays out several days of card sales at once, splits payments, and clears cheques
-/// late. Amounts are cents.
+/// credit notes, pays out several days of card sales at once, splits payments, spreads payment
+/// runs over days, and clears cheques late. Withdrawals are held until the bank has paid them.
+/// Amounts are cents.
 struct SeededShop {
   struct Entry {
     let day, amount: Int
@@ -17,6 +18,8 @@ struct SeededShop {
 
   private(set) var ledger: [Movement] = []
   private(set) var bank: [Entry] = []
+  /// The days on which each hold is open.
+  private(set) var holds: [(days: Range<Int>, amount: Int)] = []
   private var chance: SeededGenerator
 
   init(seed: UInt64) {
@@ -68,6 +71,15 @@ struct SeededShop {
     case 4:
       book(today, amount, "customers/\(name)")
       add(today + draw(0...3), amount, name, "Transfer")
+    case 5:
+      let parts = (0..<draw(2...9)).map { _ in draw(3000...200_000) }
+      book(today, -parts.reduce(0, +), "payables")
+      for part in parts { add(today + draw(0...3), -part, name, "Invoice") }
+    case 6:
+      let paid = today + draw(0...2)
+      holds.append((today..<paid + 11, amount))
+      add(paid, -amount, name, "Withdrawal")
+      book(paid + 11, -amount, "wallets/\(name)")
     default: break
     }
   }

@@ -16,6 +16,8 @@ package struct Movement: Sendable {
   package var reference = ""
   package var endToEndID = ""
   package var batchID = ""
+  /// The values that were added to its operation later, and that may be references.
+  package var annotations: [String] = []
 
   package init(number: UInt64, id: String, date: Day, amount: Int128) {
     (self.number, self.id, self.date, self.amount) = (number, id, date, amount)

@@ -54,11 +54,13 @@ package struct Reconciliation {
   private(set) var items: [Item] = []
   private(set) var remainder = Remainder()
   private(set) var problems: [String]
-  /// The ledger's entries without a match or a note, and what ``Matcher/carried`` is without them.
+  /// The ledger's entries without a match, and what ``Matcher/carried`` is without them.
   private(set) var unmatched:
     (entries: [Int], proposed: [ProposedEntries.Payment], carried: Int128?) = ([], [], nil)
   /// The entries that were withheld from the proposal, or nil if none was requested.
   package var withheld: [Proposal.Withheld]?
+  /// Remarks of the command, for the report.
+  package var notes: [String] = []
   /// Whether the other sign would match far better.
   package private(set) var isSignDoubtful = false
 
@@ -85,29 +87,26 @@ package struct Reconciliation {
     matcher.carried = openingDifference
     var decisions = Decisions(decided, &matcher)
     problems += decisions.problems
-    var proposed = ProposedEntries(
-      ProposalID(account: mirror.name, currency: bank.currency), &matcher)
-    matcher.carry(decisions.bookedEarlier.map(\.0))
-    matcher.amountsInTransit = matcher.carried.flatMap(matcher.openItems)
-      .map { Set($0.entries.map { ledger[$0].amount }) }
-    // A second pass is needed only if an earlier entry could be linked.
-    let start = ledger.first?.date ?? .last < firstDay ? (matcher, proposed) : nil
-    match(&matcher, &proposed)
+    let start: Matcher? = matcher.carried == nil ? nil : matcher
+    var proposed: ProposedEntries = match(&matcher, decisions)
     var repeats: [Int: Int] = [:]
-    if let start, case let twice = matcher.linkedTwice, !twice.isEmpty {
+    if let start, case let twice = matcher.linkedTwice,
+      case let opened = twice.isEmpty ? matcher.linkedBeforeOpening : [], twice + opened != []
+    {
       var links: DisjointSets = matcher.links
       let roots = Dictionary(twice.map { (links.root(of: bank.items.count + $0), $0) }) { $1 }
       for item in bank.items.indices { repeats[item] = roots[links.root(of: item)] }
-      (matcher, proposed) = start
-      for entry in twice { matcher.setAside(entry: entry) }
-      match(&matcher, &proposed)
+      matcher = start
+      for entry in opened { matcher.setAside(entry: entry) }
+      decisions.bookedEarlier += opened.map { ($0, "the opening balance includes it") }
+      proposed = match(&matcher, decisions, without: twice)
     }
     decisions.bookedEarlier += proposed.bookedEarlier(matcher).map {
       ($0, MatchReason.proposed.rawValue)
     }
     let hasNoNote: (Int) -> Bool = { decisions.notes[bank.items.count + $0] == nil }
     unmatched = (
-      matcher.openEntries.filter(hasNoNote), proposed.payments.filter { hasNoNote($0.entries[0]) },
+      matcher.openEntries, proposed.payments.filter { hasNoNote($0.entries[0]) },
       matcher.carried
     )
     collect(&matcher, decisions)
@@ -118,12 +117,22 @@ package struct Reconciliation {
     checkSign(&matcher)
   }
 
-  private func match(_ matcher: inout Matcher, _ proposed: inout ProposedEntries) {
+  /// Runs all passes, and returns the proposals that are left.
+  private func match(_ matcher: inout Matcher, _ decisions: Decisions, without excluded: [Int] = [])
+    -> ProposedEntries
+  {
+    var proposed = ProposedEntries(
+      ProposalID(account: mirror.name, currency: bank.currency), &matcher)
+    matcher.carry(decisions.bookedEarlier.map(\.0))
+    matcher.amountsInTransit = matcher.carried.flatMap { matcher.openItems(adding: $0) }
+      .map { Set($0.entries.map { ledger[$0].amount }) }
+    for entry in excluded { matcher.setAside(entry: entry) }
     matcher.matchIDs()
     proposed.match(&matcher, bank)
     proposed.matchChanged(&matcher, bank)
     matcher.matchRest()
     proposed.matchInTransit(&matcher)
+    return proposed
   }
 
   /// The ledger's balance at the end of the period.

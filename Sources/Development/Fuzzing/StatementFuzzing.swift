@@ -6,6 +6,7 @@ import Reconciliation
 enum StatementFuzzing {
   static func run(_ bytes: [UInt8]) {
     _ = try? DecidedMatch.all(in: FileInput(bytes))
+    _ = try? ProposalRule.all(in: FileInput(bytes), currency: "USD")
     let header: [UInt8] = Array((StatedBalance.columns.joined(separator: ",") + "\n").utf8)
     _ = try? StatedBalance.all(in: FileInput(header + bytes), ReadingOptions()).map { $0.equals(1) }
     if let layout = try? BankFileOptions(layout: FileInput(bytes)) {
@@ -32,14 +33,16 @@ enum StatementFuzzing {
     return (try? files.read(input, named: "file")).map { files.statements }
   }
 
-  /// Checks that a proposal is a payment file, after which nothing more is proposed.
+  /// Checks that a proposal is a payment file, and that nothing is proposed twice.
   private static func checkProposal(_ statements: [ReadStatement]) {
     guard let bank = try? BankAccount(statements, in: .usd, from: nil, through: nil) else { return }
     var mirror = Mirror(name: "bank", sign: .mirror)
     let first = Reconciliation(bank, mirror, window: 5)
     for form in ReportForm.allCases { _ = first.text(form) }
-    let proposal = Proposal(first)
-    var file = try? PaymentFile(FileInput(proposal.csv(other: "fees")), ReadingOptions())
+    var basis = ProposalBasis()
+    basis.rules = rules
+    let proposal = Proposal(first, basis)
+    var file = try? PaymentFile(FileInput(proposal.csv(against: "fees")), ReadingOptions())
     guard let payments = try? file?.next(countMax: .max), payments.count == proposal.payments.count
     else { preconditionFailure("a proposal is read as a payment file") }
     for (number, payment) in payments.enumerated() {
@@ -50,13 +53,16 @@ enum StatementFuzzing {
       let amount = Int128(draft.amountMinorUnits) * (payment[.sender] == "bank" ? -1 : 1)
       mirror.movements.append(
         Movement(number: UInt64(number), id: draft.id.text, date: date, amount: amount))
+      mirror.movements[number].reference = payment[.reference]
     }
-    precondition(
-      Proposal(Reconciliation(bank, mirror, window: 5)).payments.isEmpty,
-      "nothing is proposed twice")
+    let next = Proposal(Reconciliation(bank, mirror, window: 5), basis)
+    precondition(next.bankIDs.isDisjoint(with: proposal.bankIDs), "nothing is proposed twice")
   }
 
-  /// A small file in each format.
+  private static let rules: [ProposalRule] =
+    (try? ProposalRule.all(in: FileInput(seeds[seeds.count - 1]), currency: "USD")) ?? []
+
+  /// A small file in each format. The rules come last.
   static let seeds = [
     """
     <Document><BkToCstmrStmt><Stmt><Id>1</Id><Acct><Id><IBAN>X1</IBAN></Id><Ccy>EUR</Ccy></Acct>\
@@ -94,5 +100,6 @@ enum StatementFuzzing {
     "Date,Amount,Type,Status\n01/13/2026,$5,debit,Posted\n01/14/2026,(2.50) CR,credit,Pending\n",
     "#\ncolumn sign=Type\nsigns column\nword debit=x\nwritten fee=negative\ndate-order mdy\n",
     "bank_id;ledger_id;note\n20260102-0123456789;'-a#1;\n;b;why\n",
+    "text,code,direction,amount_max,account\nb,,,,x\nfee,105,out,\"1,000.50\",\n,debit,,$5,\n",
   ].map { Array($0.utf8) }
 }

@@ -195,6 +195,7 @@ struct BAI2Reader {
         "the entry of type \(type.shown) has no amount, or is neither a debit nor a credit.")
     }
     (entry.date, entry.valueDate) = (day, try record.funds())
+    entry.add(code: type)
     entry.bankReference = BankDetails.id(record.next()) ?? ""
     entry.details.add(reference: record.next())
     entry.details.add(text: Array(record.rest.reversed().joined(separator: [0x20])))

@@ -28,6 +28,8 @@ struct CamtReader {
     var details = BankDetails()
     var remittance: [UInt8] = []
     var notes: [[UInt8]] = []
+    /// The parts of its transaction codes, each with whether it continues the one before.
+    var codes: [(part: [UInt8], continues: Bool)] = []
     var debtor: [[UInt8]] = []
     var creditor: [[UInt8]] = []
   }
@@ -180,6 +182,8 @@ struct CamtReader {
     // In a statement this counts the entries, and differs between two statements of one day.
     case ("NtryRef", _) where message?.format == .notification && entry?.bankReference == "":
       entry?.bankReference = BankDetails.id(value) ?? ""
+    case ("BkTxCd", "Cd"), ("BkTxCd", "SubFmlyCd"):
+      entry?.add(code: value, continues: inner.contains("Fmly"))
     case ("AddtlNtryInf", _): entry?.details.add(text: value)
     case (_, "PmtInfId"), (_, "MsgId"):
       if inner.contains("Btch") { entry?.details.add(reference: value) }
@@ -204,6 +208,8 @@ struct CamtReader {
       payment.remittance += (isCut ? [] : [0x20]) + value
     case ("RmtInf", "AddtlRmtInf"), ("AddtlTxInf", _), ("RtrInf", "AddtlInf"):
       if payment.notes.count < 8 { payment.notes.append(value) }
+    case ("BkTxCd", "Cd"), ("BkTxCd", "SubFmlyCd"):
+      if payment.codes.count < 8 { payment.codes.append((value, inner.contains("Fmly"))) }
     case ("RltdPties", "Nm"), ("RltdPties", "IBAN"), ("RltdPties", "Id"):
       let role = inner[inner.startIndex + 1]
       guard role.hasSuffix("Acct") != (inner.last == "Nm"),
@@ -279,7 +285,12 @@ struct CamtReader {
       for text in parties[parties[0].contains(account) ? 1 : 0] { details.add(party: text) }
       return details
     }
-    if entry.parts.count == 1 { entry.details.add(entry.parts.removeLast()) }
+    guard entry.parts.count == 1 else { return entry }
+    entry.details.add(entry.parts.removeLast())
+    // Many banks repeat the entry's codes in its only payment.
+    var single = BankEntry(line: entry.line)
+    for (part, continues) in payments[0].codes { single.add(code: part, continues: continues) }
+    for code in single.codes { entry.add(code: code.utf8) }
     return entry
   }
 

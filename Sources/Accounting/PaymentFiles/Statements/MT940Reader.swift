@@ -116,7 +116,7 @@ struct MT940Reader {
       statement?.entries.append(entry)
     case "86" where isAfterEntry:
       guard var entry = statement?.entries.popLast() else { break }
-      MT940Narrative.read(lines, into: &entry.details)
+      MT940Narrative.read(lines, into: &entry)
       statement?.entries.append(entry)
     default: break
     }
@@ -195,6 +195,7 @@ struct MT940Reader {
       throw FileFault(line: line, "the entry \(text.shown) ends in its amount. Is it truncated?")
     }
     (entry.amount, entry.isBooked) = (isDebit ? -amount : amount, mark.first != "E")
+    entry.add(code: rest[digits.endIndex...].prefix(4))
     rest = rest[digits.endIndex...].dropFirst(4)
     let slashes =
       rest.indices.dropLast().first { rest[$0] == 0x2f && rest[$0 + 1] == 0x2f } ?? rest.endIndex
@@ -225,12 +226,13 @@ struct MT940Reader {
 
 /// The field 86 of MT940: free text, the numbered parts of German banks, or `/CODE/value`.
 private enum MT940Narrative {
-  static func read(_ lines: [[UInt8]], into details: inout BankDetails) {
+  static func read(_ lines: [[UInt8]], into entry: inout BankEntry) {
     let joined = Array(lines.joined().drop { $0 == 0x20 })
     if joined.count > 5, joined.prefix(3).allSatisfy(\.isDigit), "?~>^<".utf8.contains(joined[3]),
       joined[4].isDigit
     {
-      return read(numbered: joined, into: &details)
+      entry.add(code: joined.prefix(3))
+      return read(numbered: joined, into: &entry.details)
     }
     // A line of 65 characters may end inside a word.
     var text = lines[0]
@@ -244,9 +246,9 @@ private enum MT940Narrative {
         !$0.isEmpty && ($0.count != 4 || $0.contains { $0 &- 0x41 >= 26 })
       }
       let parts = [words[place + 1]] + id
-      details.set(endToEndID: Array(parts.joined(separator: [UInt8(ascii: "/")])))
+      entry.details.set(endToEndID: Array(parts.joined(separator: [UInt8(ascii: "/")])))
     }
-    read(purpose: text, into: &details)
+    read(purpose: text, into: &entry.details)
   }
 
   private static func read(numbered text: [UInt8], into details: inout BankDetails) {

@@ -152,6 +152,7 @@ struct OFXReader {
     entry.date = try Day(digits: date.prefix(8), line: line)
     entry.valueDate = values["DTAVAIL"].flatMap { try? Day(digits: $0.prefix(8), line: line) }
     let type = values["TRNTYPE"]?.text.uppercased()
+    entry.add(code: values["TRNTYPE"] ?? [])
     entry.isBooked = values["STMTTRNP"] == nil && type != "HOLD"
     if type == "DEBIT", (-entry.amount).isNegative { hasPositiveDebit = true }
     if exchange(&isForeign, with: false), let code = values["CURSYM"]?.text.uppercased(),

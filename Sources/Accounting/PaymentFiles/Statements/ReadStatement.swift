@@ -103,6 +103,8 @@ package struct BankEntry: Sendable {
   package var isBooked = true
   /// The bank's own id. Many banks repeat it.
   package var bankReference = ""
+  /// The bank's codes for the kind of transaction, such as `ACMT/MDOP/CHRG` or `NCHG`.
+  package private(set) var codes: [String] = []
   package var details = BankDetails()
   /// The payments of a batch, if the bank lists two or more.
   package var parts: [BankDetails] = []
@@ -116,6 +118,17 @@ package struct BankEntry: Sendable {
   package var unconfirmedFile: Int?
 
   package init(line: Int) { self.line = line }
+
+  /// Adds a code. With `continues`, it is the next part of the last one.
+  mutating func add(code bytes: some Collection<UInt8>, continues: Bool = false) {
+    let code: String = Array(bytes).bankText(byteCountMax: 64)
+    guard !code.isEmpty, codes.count < 8 else { return }
+    if continues, let last = codes.last, last.utf8.count < 64 {
+      codes[codes.count - 1] = last + "/" + code
+    } else if !codes.contains(code) {
+      codes.append(code)
+    }
+  }
 }
 
 /// What identifies an entry, or one payment of a batch.

@@ -19,6 +19,8 @@ struct BankItem {
   let id: String
   /// The day of other entries that this one may duplicate.
   let mayRepeat: Day?
+  /// Whether its statement has an opening balance.
+  let hasOpening: Bool
 
   var date: Day { entry.date }
 }
@@ -134,7 +136,9 @@ package struct BankAccount {
       repeats[id, default: 0] += 1
       let suffix = repeats[id].map { $0 > 1 ? "-\($0)" : "" } ?? ""
       items.append(
-        BankItem(entry: entry, amount: amount, id: id + suffix, mayRepeat: series.doubts[place]))
+        BankItem(
+          entry: entry, amount: amount, id: id + suffix, mayRepeat: series.doubts[place],
+          hasOpening: !series.withoutOpening.contains(place)))
     }
     notes += omitted.notes
   }

@@ -74,6 +74,7 @@ package struct StatementListing {
     json.nullable("currency", currency)
     json.member("status", entry.status)
     json.nullable("bank_reference", entry.bankReference)
+    json.member("codes", list: entry.codes) { $0.string($1) }
     write(entry.details, to: &json)
     json.member("parts", list: entry.parts) { json, part in
       json.object { json in
@@ -101,6 +102,7 @@ package struct StatementListing {
 
   private var page: StatementPage {
     let sections = statements.map { statement in
+      let hasCodes: Bool = statement.entries.contains { !$0.codes.isEmpty }
       func money(_ amount: BankAmount?) -> String {
         amount?.text(in: statement.currency) ?? "not given"
       }
@@ -111,14 +113,14 @@ package struct StatementListing {
           + " \(statement.currency ?? "an unnamed currency")"
           + "\(days). Opening \(money(statement.opening)), booked \(money(statement.bookedSum)),"
           + " closing \(money(statement.closing)).",
-        titles: [">date", ">amount", "status", "text"],
+        titles: [">date", ">amount", "status"] + (hasCodes ? ["code"] : []) + ["text"],
         rows: statement.entries.map { entry in
           let amount = entry.amount.text(in: entry.currency ?? statement.currency)
           let parts = entry.parts.isEmpty ? "" : "(\(entry.parts.count) payments) "
           return [
             entry.date.description, amount + (entry.currency.map { " " + $0 } ?? ""), entry.status,
-            (parts + entry.details.summary).shortened(to: 100),
-          ]
+          ] + (hasCodes ? [entry.codes.joined(separator: " ")] : [])
+            + [(parts + entry.details.summary).shortened(to: 100)]
         })
     }
     return StatementPage(

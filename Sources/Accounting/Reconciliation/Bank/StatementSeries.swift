@@ -22,6 +22,8 @@ package struct StatementSeries {
 
   /// Maps an index in ``entries`` to the day of other entries that it may duplicate.
   private(set) var doubts: [Int: Day] = [:]
+  /// The indexes in ``entries`` of those whose statement has no opening balance.
+  private(set) var withoutOpening: Set<Int> = []
   /// Whether a statement contradicts itself.
   private(set) var isContradictory: Bool = false
   /// Whether the balances of statements that overlap or meet contradict each other.
@@ -167,6 +169,7 @@ package struct StatementSeries {
         lacking.append(entry)
       } else {
         if case .doubtful(let day) = finding { doubts[entries.count] = day }
+        if statement.opening == nil { withoutOpening.insert(entries.count) }
         seenEntries?.add(entry, of: statement)
         entries.append(entry)
         (sum, lastBooked) = (sum + entry.amount, max(lastBooked, entry.date))

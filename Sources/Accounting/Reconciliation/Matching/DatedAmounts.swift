@@ -1,4 +1,3 @@
-import Bytes
 import LedgerRecords
 
 /// An amount on a day, and its place in some list.
@@ -62,17 +61,9 @@ struct DatedAmounts {
   }
 
   func larger(than one: Dated, within reach: Int) -> Dated? {
-    sized(abs(one.amount) + 1 ... .max, beside: one, within: reach)
-  }
-
-  /// Returns an amount of the same direction whose magnitude is in a range.
-  func sized(_ range: ClosedRange<Int128>, beside one: Dated, within reach: Int) -> Dated? {
     days(around: one.day, reach).lazy
-      .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all }
-      .compactMap { all in
-        all.dropFirst(partition(all.count) { abs(all[$0].amount) < range.lowerBound }).first
-      }
-      .first { range.contains(abs($0.amount)) }
+      .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all.last }
+      .first { abs($0.amount) > abs(one.amount) }
   }
 
   /// Returns unmatched amounts of one day that add up to `whole`. It tries all of that day's
@@ -90,23 +81,6 @@ struct DatedAmounts {
       return found.map { free[$0] }
     }
     return nil
-  }
-
-  /// Returns an amount that could be part of a batch with this sum, on or before its day. With many
-  /// amounts, some subset always adds up.
-  func possiblePart(of whole: Dated, within reach: Int) -> Dated? {
-    var (few, most) = ([Dated](), Int128(0))
-    for back in 0..<(isEmpty ? 0 : reach + 1) {
-      guard let side = sides[Side(day: whole.day + -back, isDebit: whole.amount < 0)] else {
-        continue
-      }
-      let own: [Dated] = smaller(than: whole, in: side.all)
-      most += own.count > Matcher.summandCountMax ? side.sum : own.reduce(0) { $0 + $1.amount }
-      few += own
-    }
-    guard abs(most) >= abs(whole.amount) else { return nil }
-    guard few.count <= Matcher.summandCountMax else { return few[0] }
-    return few.map(\.amount).subsets(adding: whole.amount).first.map { few[$0[0]] }
   }
 
   private func smaller(than whole: Dated, in all: [Dated]) -> [Dated] {

@@ -92,11 +92,6 @@ struct KeyTable {
     places[Self.hash(text.bytes)].flatMap { keys[$0] == text.bytes ? $0 : nil }
   }
 
-  /// Returns the keys in a text, and the whole text if that is a key, however short it is.
-  func allKeys(of text: MatchText) -> [Int] {
-    keys(in: text) + [key(text)].compactMap(\.self)
-  }
-
   func mayBegin(_ tail: ArraySlice<UInt8>) -> Bool {
     starts.contains(Self.hash(tail.prefix(Self.byteCountMin)))
   }

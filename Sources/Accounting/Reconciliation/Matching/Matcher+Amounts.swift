@@ -14,12 +14,12 @@ extension Matcher {
 
   /// Runs the passes that match by exact ids, which cannot produce false matches.
   mutating func matchIDs() {
-    for kind in [KeyKind.id, .endToEndID, .reference] { match(by: kind) }
+    for kind in [KeyKind.id, .endToEndID, .annotation, .reference] { match(by: kind) }
   }
 
   mutating func matchRest() {
     matchShortened()
-    for kind in [KeyKind.id, .endToEndID, .batchID, .reference] { matchSums(by: kind) }
+    for kind in [KeyKind.id, .endToEndID, .batchID, .annotation, .reference] { matchSums(by: kind) }
     for kind in [KeyKind.batchID, .account, .lastName] { match(by: kind) }
     // The ledger may have a batch as one entry too.
     let batches = openProbes.filter {

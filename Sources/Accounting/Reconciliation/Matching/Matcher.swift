@@ -9,6 +9,7 @@ enum MatchReason: String, CaseIterable {
   case endToEndID = "end-to-end id"
   case batchID = "id of the batch"
   case reference = "reference"
+  case annotation = "annotation"
   case shortened = "shortened reference"
   case party = "name, amount and date"
   case amount = "amount and date"
@@ -31,9 +32,11 @@ enum MatchReason: String, CaseIterable {
 struct Matcher {
   /// The attributes of a ledger entry that may appear in a bank's statement.
   enum KeyKind: Int, CaseIterable {
-    case id, endToEndID, batchID, reference, account, lastName
+    case id, endToEndID, batchID, reference, account, lastName, annotation
 
-    var reason: MatchReason { [.id, .endToEndID, .batchID, .reference, .party, .party][rawValue] }
+    var reason: MatchReason {
+      [.id, .endToEndID, .batchID, .reference, .party, .party, .annotation][rawValue]
+    }
   }
 
   /// An entry at the bank, or one payment of its batch.
@@ -83,6 +86,7 @@ struct Matcher {
     isTaken = ledger.map { _ in false }
     links = DisjointSets(count: bank.count + ledger.count)
     for kind in KeyKind.allCases { keys.append(ledger.map { table.add($0.text(of: kind)) }) }
+    let annotated: [[Int]] = ledger.map { $0.annotations.compactMap { table.add($0) } }
     for (place, item) in bank.enumerated() {
       firstProbes.append(probes.count)
       add(Probe(item: place, isPart: false, amount: item.amount, details: item.entry.details))
@@ -92,6 +96,17 @@ struct Matcher {
       }
     }
     firstProbes.append(probes.count)
+    choose(among: annotated)
+  }
+
+  /// Gives each entry the rarest of its annotations that the bank mentions, as its key.
+  private mutating func choose(among annotated: [[Int]]) {
+    let counts = Dictionary(annotated.joined().map { ($0, 1) }, uniquingKeysWith: +)
+    guard !counts.isEmpty else { return }
+    let mentioned = Set(probes.lazy.flatMap(\.keys))
+    keys[KeyKind.annotation.rawValue] = annotated.map { own in
+      own.filter(mentioned.contains).min { counts[$0] ?? 0 < counts[$1] ?? 0 }
+    }
   }
 
   /// Forgets all links, and gives the ledger's entries the other sign.
@@ -141,9 +156,10 @@ struct Matcher {
 
   /// Returns the unlinked ledger entries from before the period that the opening balances show to
   /// be in transit.
-  func openItems(adding sum: Int128) -> OpenItems? {
+  func openItems(adding sum: Int128, odds: Int = 16) -> OpenItems? {
     OpenItems(
-      adding: sum, among: openEntries.filter { ledger[$0].date < days.lowerBound }, of: ledger)
+      adding: sum, among: openEntries.filter { ledger[$0].date < days.lowerBound }, of: ledger,
+      odds: odds)
   }
 
   /// Accounts for entries that the ledger booked before the period.
@@ -170,6 +186,35 @@ struct Matcher {
     let isOther: Bool =
       open.count > Self.summandCountMax || !open.sorted().subsets(adding: carried).isEmpty
     return single.count == 1 && !isOther ? single : []
+  }
+
+  /// The linked ledger entries of the first day that the bank's opening balance already includes,
+  /// because an earlier statement of that day had them. The bank's entries are then new ones.
+  var linkedBeforeOpening: [Int] {
+    guard let carried, carried != 0 else { return [] }
+    let first: [Int] = ledger.indices.filter { ledger[$0].date == days.lowerBound }
+    let amounts = Set(bank.filter { $0.date == days.lowerBound }.map(\.amount))
+    // An id names one payment, so it is no second one.
+    let linked: [Int] = first.filter { entry in
+      amounts.contains(ledger[entry].amount)
+        && ![nil, .decided, .id, .endToEndID, .annotation].contains(
+          links.reasons[bank.count + entry])
+    }
+    guard !linked.isEmpty else { return [] }
+    // The entries without a link may be in that balance too, or may still be in transit.
+    let others: [Int128] = first.filter { links.reasons[bank.count + $0] == nil }.map {
+      ledger[$0].amount
+    }
+    let rests: [Int128] = others.isEmpty ? [carried] : [others.reduce(carried, +), carried]
+    guard others.onlySubset(adding: -carried) == nil,
+      rests.allSatisfy({ openItems(adding: $0, odds: 400) == nil })
+    else { return [] }
+    // Among more entries, some set would fit by chance.
+    let singles: [[Int]] = linked.count > Self.summandCountMax ? [] : linked.map { [$0] }
+    return ([linked] + singles).first { set in
+      let sum: Int128 = set.reduce(0) { $0 + ledger[$1].amount }
+      return rests.contains { openItems(adding: $0 + sum, odds: 400) != nil }
+    } ?? []
   }
 
   mutating func setAside(entry: Int) { isTaken[entry] = true }
@@ -340,6 +385,7 @@ extension Movement {
     case .endToEndID: endToEndID
     case .batchID: batchID
     case .reference: reference
+    case .annotation: ""
     case .account: other
     case .lastName: other.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(other[$0...]) } ?? ""
     }

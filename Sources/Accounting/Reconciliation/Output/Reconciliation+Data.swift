@@ -16,7 +16,9 @@ extension Reconciliation {
   /// The remarks that do not fit into the CSV output.
   package var remarks: [String] {
     [verdict] + problems + hints + bank.notes
-      + (withheld ?? []).map { "Withheld: \($0.id), \(money($0.amount)), because \($0.why)." }
+      + (withheld ?? []).map {
+        "Withheld: \($0.id), \(money($0.amount)), because \($0.why). To book it: \($0.remedy)"
+      }
   }
 
   /// Returns what all items of a status add to the bank's balance.
@@ -79,6 +81,7 @@ extension Reconciliation {
           json.member("date", one.date.description)
           json.member("amount", money(one.amount))
           json.member("why", one.why)
+          json.nullable("option", one.option)
         }
       }
     }
@@ -98,6 +101,7 @@ extension Reconciliation {
         json.member("amount", money(one.amount))
         json.nullable("bank_reference", one.entry.bankReference)
         json.nullable("text", one.entry.details.summary)
+        json.member("codes", list: one.entry.codes) { $0.string($1) }
       }
     }
     json.member("ledger", list: item.ledger) { json, place in

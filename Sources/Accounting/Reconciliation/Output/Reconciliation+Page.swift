@@ -26,9 +26,14 @@ extension Reconciliation {
     let earlier =
       "The balances differed by \(money(remainder.earlier)) before the period. Specify the "
       + "earlier statements too, or book the opening balance."
-    return bank.closing == nil
+    let balances: [String] =
+      bank.closing == nil
       ? ["The statements have no balances, so only their entries are compared."]
       : remainder.earlier == 0 ? [] : [earlier]
+    let rules: String =
+      "While anything else is open, an entry is proposed only if it fits a rule in --rules FILE. "
+      + "Write rules only for what the ledger never books itself, such as fees and interest."
+    return balances + notes + (withheld?.isEmpty == false ? [rules] : [])
   }
 
   private func money(_ units: Int128) -> String {
@@ -54,12 +59,13 @@ extension Reconciliation {
   private var withheldList: [StatementPage.Section] {
     guard let withheld, !withheld.isEmpty else { return [] }
     let rows: [[String]] = withheld.prefix(Self.rowCountMax.open).map {
-      ["\($0.date)", $0.id, money($0.amount), $0.why]
+      ["\($0.date)", $0.id, money($0.amount), $0.why, $0.remedy]
     }
     let more: String = rows.count < withheld.count ? " (the JSON output lists all)" : ""
     return [
       .init(
-        heading: "Withheld from the proposal\(more):", titles: [">date", "id", ">amount", "why"],
+        heading: "Withheld from the proposal\(more):",
+        titles: [">date", "id", ">amount", "why", "to book it"],
         rows: rows)
     ]
   }
@@ -126,6 +132,10 @@ extension Reconciliation {
     ]
       + (count > rows.count ? [.init(heading: rest)] : [])
   }
+}
+
+extension Proposal.Withheld {
+  var remedy: String { option ?? "pay it yourself, and match it with --matches" }
 }
 
 extension Reconciliation.Status {

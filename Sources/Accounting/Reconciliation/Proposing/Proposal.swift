@@ -28,7 +28,10 @@ struct ProposalID {
   }
 }
 
-/// Payments that would book the entries which only the bank has.
+/// Payments that would book entries which only the bank has.
+///
+/// An entry is proposed if a rule fits it, if a person has named it, or if nothing else is open.
+/// The ledger can have the same money in too many forms to search for them.
 package struct Proposal {
   package struct Payment {
     fileprivate let stem: String
@@ -37,6 +40,8 @@ package struct Proposal {
     /// The amount and text of the bank's entry, or of one part of its batch.
     package let amount: Int128
     fileprivate let details: BankDetails
+    /// The other account, if a rule names one.
+    fileprivate let account: String?
 
     package var id: String { stem + String(number) }
   }
@@ -49,6 +54,16 @@ package struct Proposal {
     /// Minor units, with the bank's sign.
     package let amount: Int128
     package let why: String
+    /// The option of the command that would book it, or nil if it needs a payment of your own.
+    package let option: String?
+  }
+
+  /// An entry that only the bank has, or one payment of its batch.
+  private struct Wanted {
+    let dated: Dated
+    let item: BankItem
+    let details: BankDetails
+    var rule: ProposalRule?
   }
 
   package private(set) var payments: [Payment] = []
@@ -59,42 +74,90 @@ package struct Proposal {
   private var used: Set<String>
   private var numbers: [String: Int] = [:]
 
-  /// Builds the proposal. `checked` is the ids of the bank's entries that a person has found to be
-  /// new. `distant` is the account's entries outside the days that were compared.
-  package init(
-    _ reconciliation: Reconciliation, checked: Set<String> = [], distant: [Movement] = []
-  ) {
-    (mirror, currency) = (reconciliation.mirror, reconciliation.bank.currency)
+  package init(_ result: Reconciliation, _ basis: ProposalBasis = ProposalBasis()) {
+    mirror = result.mirror
+    currency = result.bank.currency
     used = Set(mirror.movements.map(\.id))
-    let ids = ProposalID(account: mirror.name, currency: currency)
-    var wanted: [(dated: Dated, details: BankDetails)] = []
-    for open in reconciliation.items where !open.isExplained && !open.bank.isEmpty {
-      let (place, item) = (open.bank[0], reconciliation.bank.items[open.bank[0]])
-      let parts: [(amount: Int128, details: BankDetails)] =
-        open.status == .onlyAtBank ? [(item.amount, item.entry.details)] : open.lackingParts
-      wanted += parts.map { (Dated(place: place, day: item.date, amount: $0), $1) }
-      guard parts.isEmpty, open.difference != 0 else { continue }
-      withhold(item, -open.difference, "it is \(open.status.rawValue): \(open.why)")
-    }
+    let wanted: [Wanted] = findWanted(in: result, basis).sorted { $0.dated.day < $1.dated.day }
     guard !wanted.isEmpty else { return }
-    wanted.sort { $0.dated.day < $1.dated.day }
-    let rule: Withholding = Withholding(
-      reconciliation, wanted: wanted.map(\.dated), distant: distant)
-    for (position, (one, details)) in wanted.enumerated() {
-      let item: BankItem = reconciliation.bank.items[one.place]
-      if let why = rule.reason(at: position, isChecked: checked.contains(item.id)) {
-        withhold(item, one.amount, why)
-        continue
+    let ids = ProposalID(account: mirror.name, currency: currency)
+    for (one, why) in zip(wanted, Self.reasons(against: wanted, result, basis)) {
+      if result.isSignDoubtful {
+        let option: String = "--sign \(mirror.sign.other.rawValue)"
+        withhold(one.item, one.dated.amount, "the sign of the account is in doubt", option: option)
+      } else if let why {
+        withhold(one.item, one.dated.amount, why, option: one.item.option)
+      } else {
+        payments.append(
+          Payment(
+            stem: ids.stem(day: one.dated.day, amount: one.dated.amount), item: one.item,
+            amount: one.dated.amount, details: one.details, account: one.rule?.account))
+        renumber(payments.count - 1)
       }
-      let stem: String = ids.stem(day: one.day, amount: one.amount)
-      payments.append(Payment(stem: stem, item: item, amount: one.amount, details: details))
-      renumber(payments.count - 1)
     }
   }
 
-  private mutating func withhold(_ item: BankItem, _ amount: Int128, _ why: String) {
-    withheld.append(Withheld(id: item.id, date: item.date, amount: amount, why: why))
+  /// Returns what the ledger lacks. It withholds the differences of items that have both sides.
+  private mutating func findWanted(in result: Reconciliation, _ basis: ProposalBasis) -> [Wanted] {
+    let rules = RuleTable(basis.rules)
+    var wanted: [Wanted] = []
+    func want(_ place: Int, _ amount: Int128, _ details: BankDetails) {
+      let item: BankItem = result.bank.items[place]
+      wanted.append(
+        Wanted(
+          dated: Dated(place: place, day: item.date, amount: amount), item: item, details: details,
+          rule: rules.rule(for: item.entry, details, amount: details.amount ?? item.entry.amount)))
+    }
+    for open in result.items where !open.isExplained && !open.bank.isEmpty {
+      let all: [BankItem] = open.bank.map { result.bank.items[$0] }
+      let whole: [Int] = all.indices.filter {
+        open.status == .onlyAtBank
+          || open.status == .uncertain && basis.checked.contains(all[$0].id)
+      }
+      for one in whole { want(open.bank[one], all[one].amount, all[one].entry.details) }
+      for part in open.lackingParts { want(open.bank[0], part.amount, part.details) }
+      guard whole.isEmpty, open.lackingParts.isEmpty, open.difference != 0 else { continue }
+      let isWhole: Bool = open.status == .uncertain && open.difference == -all[0].amount
+      withhold(
+        all[0], -open.difference, "it is \(open.status.rawValue): \(open.why)",
+        option: isWhole ? all[0].option : nil)
+    }
+    return wanted
   }
+
+  /// Returns for each wanted entry why it is withheld, or nil if it is proposed.
+  private static func reasons(
+    against wanted: [Wanted], _ result: Reconciliation, _ basis: ProposalBasis
+  ) -> [String?] {
+    let loose = UnmatchedEntries(result)
+    let checks = Withholding(result, loose, wanted: wanted.map(\.dated), basis)
+    let open: String? = result.somethingOpen(loose, basis)
+    var reasons: [String?] = wanted.map { one in
+      guard !basis.checked.contains(one.item.id) else { return nil }
+      if let why = checks.reason(for: one.dated) { return why }
+      let obstacle: String? =
+        open ?? (one.item.hasOpening ? nil : "its file has no opening balance")
+      return one.rule == nil ? obstacle.map { "no rule fits it, and " + $0 } : nil
+    }
+    let passed: [Int] = wanted.indices.filter {
+      reasons[$0] == nil && !basis.checked.contains(wanted[$0].item.id)
+    }
+    if result.ledgerClosing == result.bank.closing,
+      passed.reduce(0, { $0 + wanted[$1].dated.amount }) != 0
+    {
+      for place in passed { reasons[place] = "the closing balances agree without it" }
+    }
+    return reasons
+  }
+
+  private mutating func withhold(_ item: BankItem, _ amount: Int128, _ why: String, option: String?)
+  {
+    withheld.append(
+      Withheld(id: item.id, date: item.date, amount: amount, why: why, option: option))
+  }
+
+  /// The ids of the bank's entries that are proposed.
+  package var bankIDs: Set<String> { Set(payments.map(\.item.id)) }
 
   /// Gives a payment the next free id. That of a rejected one cannot be used again.
   package mutating func renumber(_ place: Int) {
@@ -108,15 +171,17 @@ package struct Proposal {
   package mutating func withholdPaid(_ place: Int) {
     let payment: Payment = payments.remove(at: place)
     withhold(
-      payment.item, payment.amount, "\(payment.id) was paid with another amount, date or account")
+      payment.item, payment.amount, "\(payment.id) was paid with another amount, date or account",
+      option: nil)
   }
 
-  /// Returns a payment file. `other` is the account on the other side of each payment.
-  package func csv(other: String) -> [UInt8] {
+  /// Returns a payment file. `against` is the other account, unless a rule names one.
+  package func csv(against: String) -> [UInt8] {
     let columns = PaymentFile.columns + [PaymentFile.dateField, PaymentFile.proposalColumn]
     var bytes = Array(columns.joined(separator: ",").utf8) + [0x0d, 0x0a]
     for payment in payments {
       let item = payment.item
+      let other: String = payment.account ?? against
       let accounts =
         payment.amount * mirror.sign.factor < 0 ? [mirror.name, other] : [other, mirror.name]
       let day = max(item.date, mirror.closedThrough.map { $0 + 1 } ?? .first)
@@ -130,6 +195,10 @@ package struct Proposal {
     }
     return bytes
   }
+}
+
+extension BankItem {
+  fileprivate var option: String { "--propose-anyway \(id)" }
 }
 
 extension BankDetails {

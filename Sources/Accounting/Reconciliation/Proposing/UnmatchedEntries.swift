@@ -1,8 +1,8 @@
 import LedgerRecords
 import PaymentFiles
 
-/// The ledger's entries that are neither matched, nor explained, nor known to be in the bank's
-/// opening balance. Those from proposals have the day that the bank gave them.
+/// The ledger's entries that are neither matched nor known to be in the bank's opening balance.
+/// Those from proposals have the day that the bank gave them.
 struct UnmatchedEntries {
   private struct Kind: Hashable {
     let amount: Int128
@@ -22,8 +22,8 @@ struct UnmatchedEntries {
 
   init(_ result: Reconciliation) {
     let (bank, ledger) = (result.bank, result.ledger)
-    let unexplained = result.items.filter { $0.status == .onlyInLedger && !$0.isExplained }
-    let listed: Set<Int> = Set(unexplained.flatMap(\.ledger))
+    // A note explains an open item, but the bank may still book it.
+    let listed: Set<Int> = Set(result.items.filter { $0.status == .onlyInLedger }.flatMap(\.ledger))
     let isSettled: Bool = result.unmatched.carried == 0
     // Open items explain the opening balances, and none of them came from a proposal.
     let isExplained: Bool =

@@ -101,17 +101,100 @@ struct MirrorReader {
     }
   }
 
-  /// Returns the entries that were not compared, and that have the amount of a proposed payment.
+  /// Returns the entries that were not compared and have the amount of a proposed payment, and the
+  /// first later entry.
   func distantMovements(of result: Reconciliation, like proposal: Proposal) async throws
     -> [Movement]
   {
     guard !proposal.payments.isEmpty else { return [] }
     let amounts: Set<Int128> = Set(proposal.payments.map { $0.amount * result.mirror.sign.factor })
     let known: Set<UInt64> = Set(result.mirror.movements.map(\.number))
-    let first: Day = result.mayHaveEarlierInTransit ? .first : result.bank.days.upperBound
+    let end: Day = result.bank.days.upperBound
+    let first: Day = result.mayHaveEarlierInTransit ? .first : end
+    var hasLater: Bool = false
     return try await movements(in: result.bank.currency, first ... .last) {
-      amounts.contains($0.amount) && !known.contains($0.number)
+      guard $0.amount != 0, !known.contains($0.number) else { return false }
+      return $0.date > end && !exchange(&hasLater, with: true) || amounts.contains($0.amount)
     }.all
+  }
+
+  /// Returns the account's open holds, one for each pair of amounts.
+  func openHolds(in currency: Currency) async throws -> [ProposalBasis.Hold] {
+    var holds: [ProposalBasis.Hold] = []
+    var seen: Set<[Int128]> = []
+    _ = try await forEach("holds", [("currency", currency.code)]) { hold in
+      let amounts: [Int128] = ["amount", "remaining"].compactMap {
+        hold[$0]?.text.flatMap { Amount.units(of: $0, decimals: currency.exponent) }
+      }
+      guard seen.insert(amounts).inserted else { return }
+      holds.append(ProposalBasis.Hold(id: hold["transaction_id"]?.text ?? "", amounts: amounts))
+    }
+    return holds
+  }
+
+  /// Gives entries the annotations of their operations, and captures those of their holds too.
+  /// Returns a remark if the node does not show them.
+  func annotate(_ movements: inout [Movement]) async throws -> String? {
+    guard let first = movements.map(\.date).min() else { return nil }
+    var pairs: [String: [String: String]] = [:]
+    // An operation may be dated a year after it was made.
+    let refusal: String? = try await search("type", "annotate", from: first + -366) { one in
+      guard let id = one["operation"]?.text else { return }
+      for pair in one["metadata"]?.members ?? [] {
+        pairs[id, default: [:]][pair.name] = pair.value.text
+      }
+    }
+    if let refusal { return "Annotations were not used for matching: \(refusal)" }
+    var holds: [String: [String]] = [:]
+    if !Set(pairs.keys).isSubset(of: movements.map(\.id)) {
+      _ = try await search("includes", "capture", from: first + -1) { one in
+        let ids: [String] = ([one] + (one["operations"]?.elements ?? [])).compactMap {
+          $0["hold"]?.text
+        }
+        if ids.contains(where: { pairs[$0] != nil }) {
+          holds[one["transaction_id"]?.text ?? ""] = ids
+        }
+      }
+    }
+    for place in movements.indices where !pairs.isEmpty {
+      let ids: [String] = [movements[place].id] + (holds[movements[place].id] ?? [])
+      // A word without a digit is a status or the like, and a date fits many entries.
+      movements[place].annotations = ids.flatMap { pairs[$0, default: [:]].values }.filter {
+        $0.contains(where: \.isNumber) && Day(text: $0.utf8.prefix(10)) == nil
+      }.sorted()
+    }
+    return nil
+  }
+
+  /// Visits the account's applied operations of a type, in order. Returns the node's refusal, if
+  /// there is one.
+  private func search(
+    _ filter: String, _ type: String, from day: Day, _ visit: (JSONDocument) -> Void
+  ) async throws -> String? {
+    let query: [(String, String?)] = [
+      (filter, type), ("status", "applied"), ("order", "asc"),
+      ("from", "\(max(day, .first))T00:00:00Z"),
+    ]
+    return try await forEach("operations", query, refusing: [400, 403], visit)
+  }
+
+  /// Visits all elements of a list of the account.
+  private func forEach(
+    _ list: String, _ query: [(String, String?)], refusing statuses: [Int] = [],
+    _ visit: (JSONDocument) -> Void
+  ) async throws -> String? {
+    var cursor: String?
+    repeat {
+      let all: [(String, String?)] =
+        query + [("account", account), ("limit", "1000"), ("cursor", cursor), consistency]
+      let answer: Answer = try await reader.answer("/v1/\(list)", all, or: statuses)
+      guard answer.isSuccess, let page = answer.body else {
+        return answer.body?["error"]?.text ?? "the node has refused the search."
+      }
+      (page[list]?.elements ?? []).forEach(visit)
+      cursor = try TransactionPage(page).cursor(after: cursor)
+    } while cursor != nil
+    return nil
   }
 
   /// Renumbers the payments whose ids were rejected, and withholds those paid with changes.

@@ -3,7 +3,6 @@ import ArgumentParser
 import CommandKit
 import LedgerRecords
 import PaymentFiles
-import PlainText
 import Reconciliation
 
 /// The command `syncpay reconcile`.
@@ -13,7 +12,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     commandName: "reconcile",
     abstract: "Compare a bank's statements with the account that mirrors it.",
     discussion: Help.text(
-      example: "syncpay reconcile --account bank november.xml --propose fees.csv",
+      example: "syncpay reconcile --account bank november.xml --rules rules.csv --propose fees.csv",
       """
       Reads camt.052, .053 and .054, MT940, BAI2, OFX and CSV. It changes nothing. The exit status \
       is 0 if everything is reconciled, 1 if not, and 64 if a file cannot be read.
@@ -69,25 +68,13 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     ))
   var matches: String?
 
-  @Option(
-    help: ArgumentHelp(
-      "Write the entries that only the bank has to this payment file.", valueName: "file"))
-  var propose: String?
-
-  @Option(
-    help: ArgumentHelp(
-      "Propose this withheld entry: you have checked that the ledger lacks it. Repeatable.",
-      valueName: "id"))
-  var proposeAnyway: [String] = []
+  @OptionGroup var proposing: ProposalOptions
 
   @Option(
     help: ArgumentHelp(
       "With --show, save how the CSV file was read, so that you can pass it as --layout.",
       valueName: "file"))
   var writeLayout: String?
-
-  @Option(help: ArgumentHelp("The other account of the proposed payments.", valueName: "name"))
-  var against = "suspense"
 
   @Option(name: .customLong("as"), help: "The output format; --format takes these values too.")
   var form: ReportForm?
@@ -99,7 +86,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     guard show || !NameText.trimmed(account ?? "").isEmpty else {
       throw ValidationError("pass the --account that mirrors the bank account, or --show.")
     }
-    guard !show || propose ?? matches == nil else {
+    guard !show || proposing.propose ?? matches == nil else {
       throw ValidationError("--show compares nothing: omit --propose and --matches.")
     }
     guard (0...366).contains(window), (0...3660).contains(transit) else {
@@ -111,19 +98,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     if let writeLayout, writeLayout == "-" || Files.areSame(files[0], writeLayout) {
       throw ValidationError("--write-layout must not name an input file.")
     }
-    guard propose != nil || proposeAnyway.isEmpty else {
-      throw ValidationError("--propose-anyway needs --propose.")
-    }
-    guard let propose else { return }
-    let inputs: [String] = files + [matches, fileOptions.layout].compactMap(\.self)
-    guard (try? NameText.accountName(Array(against.utf8))).map({ $0 != Array(name.utf8) }) == true
-    else {
-      throw ValidationError("--against must name another account.")
-    }
-    guard propose != "-", !inputs.contains(where: { Files.areSame($0, propose) })
-    else {
-      throw ValidationError("--propose must not name an input file.")
-    }
+    try proposing.validate(
+      account: name, inputs: files + [matches, fileOptions.layout].compactMap(\.self))
   }
 
   private var name: String { NameText.trimmed(account ?? "") }
@@ -138,7 +114,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       guard let layout = read.layouts.first else {
         throw CommandFailure(.usage, "only a CSV file has a layout.")
       }
-      try write(Array(layout.layoutText.utf8), to: writeLayout)
+      try writeOutput(Array(layout.layoutText.utf8), to: writeLayout)
     }
     guard !show else {
       let listing = StatementListing(all)
@@ -158,11 +134,11 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
         let bank: BankAccount = try BankAccount(
           statements, in: currency, from: from, through: through, otherCount: counts[0] - counts[1])
         let isOwn: Bool = statements.allSatisfy { $0.isOwn && $0.account == name }
+        // Holds come first, so that one which is captured meanwhile is among the entries.
+        let basis: ProposalBasis? = try await proposing.basis(of: name, in: currency, ledger)
         var result = try await reconcile(bank, sign ?? (isOwn ? .same : .mirror), decided, ledger)
         // A reader that closes the pipe ends the process.
-        if let propose {
-          result.withheld = try await write(proposalOf: result, to: propose, ledger)
-        }
+        if let basis { result.withheld = try await proposing.write(result, basis, ledger) }
         Terminal.data(lines: result.text(form))
         (form == .csv ? result.remarks : []).forEach(Terminal.note)
         return result.isExplained
@@ -192,44 +168,10 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       mirror.movements += try await ledger.movements(in: currency, day + 1...day + 1).all
     }
     mirror.closedThrough = closings.last
-    return Reconciliation(bank, mirror, window: window, transit: transit, decided: decided)
-  }
-
-  private func write(_ bytes: [UInt8], to path: String) throws {
-    do { try Files.replace(path, with: bytes) } catch {
-      throw CommandFailure(.usage, "\(path) cannot be written: \(Files.reason(of: error)).")
-    }
-  }
-
-  /// Writes the proposal's file, and returns the withheld entries.
-  private func write(proposalOf result: Reconciliation, to path: String, _ ledger: MirrorReader)
-    async throws -> [Proposal.Withheld]
-  {
-    var proposal = Proposal(result, checked: Set(proposeAnyway))
-    guard !result.isSignDoubtful else {
-      Terminal.note("\(path) is not written, because the sign is in doubt.")
-      return proposal.withheld
-    }
-    let distant: [Movement] = try await ledger.distantMovements(of: result, like: proposal)
-    if !distant.isEmpty {
-      proposal = Proposal(result, checked: Set(proposeAnyway), distant: distant)
-    }
-    try await ledger.avoidUsedIDs(in: &proposal)
-    try write(proposal.csv(other: against), to: path)
-    if let first = proposal.withheld.first {
-      Terminal.note(
-        "Not proposed, because \(first.why): \(first.id)"
-          + (proposal.withheld.count > 1
-            ? "; the report has \(proposal.withheld.count - 1) more" : "")
-          + ". Specify a statement with balances for the whole period, decide with "
-          + "--matches, or pass --propose-anyway ID if the ledger lacks the entry."
-      )
-    }
-    let count = proposal.payments.count
-    Terminal.note(
-      "\(path): \(ReportText.count(count, "payment"))."
-        + (count == 0 ? "" : " Check the accounts, then: syncpay pay --file \(path)"))
-    return proposal.withheld
+    let note: String? = try await ledger.annotate(&mirror.movements)
+    var result = Reconciliation(bank, mirror, window: window, transit: transit, decided: decided)
+    result.notes += note.map { [$0] } ?? []
+    return result
   }
 }
 

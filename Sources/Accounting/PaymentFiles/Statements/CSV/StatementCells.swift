@@ -139,6 +139,7 @@ struct StatementCells {
     (entry.date, entry.valueDate) = (line.date ?? .first, line.valueDate)
     entry.bankReference = BankDetails.id(row[columns.places[.id]]) ?? ""
     entry.details.add(reference: row[columns.places[.reference]])
+    entry.add(code: row[columns.places[.code]])
     entry.details.add(party: row[columns.places[.party]])
     // Short numbers count rows, and differ between two downloads.
     for text in columns.texts.map({ row[$0] }) where text.count > 4 || text.wholeNumber == nil {

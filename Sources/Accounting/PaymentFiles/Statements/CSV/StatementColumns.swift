@@ -15,6 +15,8 @@ package enum StatementField: String, CaseIterable, Sendable {
   /// The bank's own id of the entry.
   case id
   case party
+  /// The bank's code for the kind of transaction. The column may have another meaning too.
+  case code
 
   /// The titles that banks use for this field, normalized by ``StatementColumns/word(_:)``, in
   /// order of preference.
@@ -83,6 +85,11 @@ package enum StatementField: String, CaseIterable, Sendable {
       begunstigterzahlungspflichtiger beguenstigterzahlungspflichtiger namezahlungsbeteiligter \
       naamtegenpartij beneficiary otheraccount
       """
+    case .code:
+      """
+      transactioncode banktransactioncode txncode code typecode gvc transactiontype type \
+      buchungstext umsatzart mutatiesoort
+      """
     }
   }
 }
@@ -130,11 +137,13 @@ struct StatementColumns {
       return (1...cells.count).contains(number) ? number - 1 : nil
     }
     for (field, given) in options.columns { places[field] = place(of: given) }
-    var taken = Set(places.values).union(options.ignoredColumns.compactMap(place))
+    var taken = Set(places.filter { $0.key != .code }.values).union(
+      options.ignoredColumns.compactMap(place))
     for (field, names) in Self.names where options.columns[field] == nil {
       if options.columns[.amount] != nil, field == .debit || field == .credit { continue }
+      let shared: Int? = field == .code ? places[.sign] : nil
       let found = names.lazy.compactMap { name in
-        words.indices.first { words[$0] == name && !taken.contains($0) }
+        words.indices.first { words[$0] == name && (!taken.contains($0) || $0 == shared) }
       }.first
       // An account after the date is the other party's.
       let date = places[.date] ?? places[.valueDate] ?? 0
@@ -143,7 +152,7 @@ struct StatementColumns {
       guard field != .account || found < date || isOwn else { continue }
       places[field] = found
       // `Valuta` is a date in some languages, and the currency in others.
-      if words[found] != "valuta" { taken.insert(found) }
+      if words[found] != "valuta", field != .code { taken.insert(found) }
     }
     if places[.debit] == nil || places[.credit] == nil {
       (places[.debit], places[.credit]) = (nil, nil)
@@ -222,7 +231,9 @@ struct StatementColumns {
   }
 
   func state(in layout: inout BankFileOptions) {
+    let code: String? = layout.columns[.code]
     layout.columns = places.mapValues(argument)
+    layout.columns[.code] = code
     layout.ignoredColumns = (0..<count).filter {
       !texts.contains($0) && !places.values.contains($0)
     }

@@ -47,7 +47,7 @@ struct TableReader {
     if !reading.isConfirmed, let note = signs.note(reading.answers) {
       reading.statements[0].notes.append(note)
     }
-    let areSignsKnown: Bool = reading.isConfirmed || signs.areEvident(in: lines)
+    let areSignsKnown: Bool = signs.areKnown(in: lines, reading)
     var layout: BankFileOptions = options
     columns.state(in: &layout)
     cells.state(in: &layout)

@@ -204,13 +204,15 @@ struct TableSigns {
     areFeesSeparate(answers) ? signed(line.fee, .fee, answers) : .zero
   }
 
-  /// Returns whether the signs need no balance to confirm them. That holds if an option states
-  /// them, and if several rows all have a minus sign: as credits, they would be a card without any
-  /// purchase.
-  func areEvident(in lines: [TableLine]) -> Bool {
-    let entries: [TableLine] = lines.filter(\.mayBeEntry)
+  /// Returns whether an option states the signs, or the balances confirm what the file's columns or
+  /// words say. They confirm nothing if only minus signs give the direction, because the balance of
+  /// a card is what is owed.
+  func areKnown(in lines: [TableLine], _ reading: Questions.Reading) -> Bool {
+    let hasWords: Bool =
+      isColumnUsed(reading.answers)
+      || lines.contains { $0.mayBeEntry && ($0.isMarked || $0.debit ?? $0.credit != nil) }
     return options.signs != nil || options.words[.debit] ?? options.words[.credit] != nil
-      || place == nil && entries.count >= 3 && entries.allSatisfy { $0.amount?.isNegative == true }
+      || reading.isConfirmed && hasWords
   }
 
   /// Returns a warning about an assumption that no balance has confirmed.
