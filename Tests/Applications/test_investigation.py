@@ -58,6 +58,7 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
     node = guarded()
     shop = node.client("shop", "pay", "capture")
     sent = [
+        {"type": "void", "hold": "other", "transaction_id": "too-early"},
         payment("ann", "shop", "80", type="hold", transaction_id="order"),
         payment("bank", "bob", "1", transaction_id="unrelated"),
         {"type": "capture", "hold": "order", "amount": "60", "transaction_id": "sale"},
@@ -65,6 +66,7 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
         {"type": "refund", "payment": "sale", "amount": "15", "transaction_id": "back"},
     ]
     operate(shop, sent)
+    operate(shop, [payment("ann", "shop", type="hold", transaction_id="other")])
     stop(node.cluster)
     [data] = directories(node.cluster)
     [report] = audit("explain", data, "--id=sale")
@@ -80,6 +82,8 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
     assert report["operation"]["reason"] and len(report["related"]) == 3
     for format in "table", "csv", "html":
         assert "back" in run(AUDIT, "explain", data, "--id=order", "--format", format)
+    [early] = audit("explain", data, "--id=other")[0]["related"]
+    assert early["event"]["transaction_id"] == "too-early"
     assert audit("explain", data, "--id=nothing")[0]["operation"] is None
 
 
@@ -195,6 +199,7 @@ def test_small_questions_use_derived_files_and_replay_without_them(start, tmp_pa
     assert answers(data) == (expected, {".snapshot", "results"})
     assert answers(cluster.directory / "backup") == (expected, {".claims"})
     text = run(AUDIT, "timeline", data, "--last=1")
+    assert timeline(data, "--past=1ms")[1]["provenance"]["not_read"]["first_index"] == 1
     assert "Not read: " in text and "which only 'verify' proves" in text
     provenance = timeline(data, "--limit=1")[1]["provenance"]
     schema = json.loads((ROOT / "data/schemas/common.json").read_text())["$defs"]["provenance"]
@@ -272,6 +277,24 @@ def test_follow_shows_a_single_nodes_payment_and_ends_after_a_restore(start, tmp
             assert follower.wait(60) == 2
         finally:
             follower.kill()
+
+
+@pytest.mark.parametrize("count", [0, 2, 4, 9])
+def test_follow_begins_with_the_last_rows_even_within_the_window(start, tmp_path, count):
+    cluster = start(3)
+    legs = [payment("bank", name) for name in "abc"]
+    operate(cluster.http(), [payment("bank", "shop"), group(*legs), payment("bank", "shop")])
+    stop(cluster)
+    whole, output = audit("timeline", *directories(cluster), "--committed-only"), tmp_path / "out"
+    command = [AUDIT, "timeline", *directories(cluster), "--follow", f"--last={count}"]
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as follower:
+        try:
+            eventually(output.read_text)
+            follower.send_signal(signal.SIGINT)
+            assert follower.wait(60) == 0
+        finally:
+            follower.kill()
+    assert f"\n{min(count, len(whole))} events, " in output.read_text()
 
 
 def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_path, socket):

@@ -74,6 +74,21 @@ private struct SegmentedLog {
     }
   }
 
+  @Test(arguments: 0..<18 as Range<UInt64>)
+  func `a period is read without the batches around it`(seed: UInt64) throws {
+    let made = try SegmentedLog(seed: seed)
+    let (early, late) = (try #require(made.log.times[300]), try #require(made.log.times[495]))
+    for (from, to) in [(early, early + 3 * TrueLog.second), (late, .max), (.min, early), (0, 1)] {
+      for (limit, last) in [(5, nil), (.max, 20), (.max, nil)] as [(Int, Int?)] {
+        var options = TimelineOptions()
+        (options.from, options.to, options.limit, options.last) = (from, to, limit, last)
+        let (rows, shortcuts) = try made.timeline(options, skims: true)
+        #expect(try rows == made.timeline(options, skims: false).0, "\(from), \(limit)")
+        #expect(shortcuts?.unread.isEmpty == false)
+      }
+    }
+  }
+
   @Test(arguments: [0, 5, 13, 17] as [UInt64])
   func `a part of the log explains an operation as the whole log does`(seed: UInt64) throws {
     let made = try SegmentedLog(seed: seed)

@@ -76,7 +76,8 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
     case .cut(let last, let known, let path):
       "The logs end at batch \(last.rawValue), and \(path) names batch \(known.rawValue): "
         + "what was committed after batch \(last.rawValue) is missing. Specify another node's "
-        + "directory too; --at event:N and --at-index N show the part that exists."
+        + "directory too. 'ledger --at event:N' and 'replay --at-index N' show the part that "
+        + "exists."
     case .unreadable(let index, let places):
       "Batch \(index.rawValue) is corrupted in every copy given "
         + "(\(places.joined(separator: "; "))). Specify another node's directory too, or run "

@@ -136,13 +136,16 @@ struct TimelineCommand: ParsableCommand {
 
   func run() throws {
     let options: TimelineOptions = try options()
-    if options.isSmall, !follow {
+    if options.isSmall || past != nil && options.needsNoEarlierEvents, !follow {
       let writer: BufferedOutput = text.writer()
       writer.hold()
-      let skimmed = logs.skim(showsProgress: false) { log throws(AuditError) in
-        try write(log, options, to: writer)
+      let skimmed = logs.skim(showsProgress: false) { log throws(AuditError) -> Bool in
+        let dated: TimelineOptions = try dated(options, in: log)
+        guard dated.isSmall || log.hasSmallPeriod(dated) else { return false }
+        try write(log, dated, to: writer)
+        return true
       }
-      if let log = skimmed?.log {
+      if let (isAnswered, log) = skimmed, isAnswered {
         defer { printNotes(log) }
         return try syncpay_audit.run { () throws(AuditError) in
           do throws(OutputError) { try writer.release() } catch { throw .output(error) }
@@ -151,21 +154,32 @@ struct TimelineCommand: ParsableCommand {
     }
     let log = try logs.open(showsProgress: false)
     defer { printNotes(log) }
-    try syncpay_audit.run { () throws(AuditError) in try write(log, options, to: text.writer()) }
+    try syncpay_audit.run { () throws(AuditError) in
+      try write(log, try dated(options, in: log), to: text.writer())
+    }
+  }
+
+  /// Returns the options with the period of `--past`.
+  private func dated(
+    _ given: TimelineOptions, in log: AgreedLog<AuditFiles>
+  ) throws(AuditError) -> TimelineOptions {
+    guard let past else { return given }
+    var options: TimelineOptions = given
+    options.from = try log.time(beforeEnd: past)
+    options.eraMin = try log.era(at: options.from)
+    return options
   }
 
   private func write(
-    _ log: AgreedLog<AuditFiles>, _ given: TimelineOptions, to writer: BufferedOutput
+    _ log: AgreedLog<AuditFiles>, _ options: TimelineOptions, to writer: BufferedOutput
   ) throws(AuditError) {
-    var options: TimelineOptions = given
-    if let past {
-      options.from = try log.time(beforeEnd: past)
-      options.eraMin = try log.era(at: options.from)
-    }
     guard !follow else { return try follow(log, options) }
     let summary = try log.writeTimeline(options, to: writer)
-    // If the timeline stopped at its limit, the rest of the log does not matter.
-    if !summary.hasMore { try log.requireEnd() }
+    do { try log.requireEnd() } catch {
+      // If the timeline stopped at its limit, it does not need the rest of the log.
+      guard summary.hasMore else { throw error }
+      log.note(error.description)
+    }
   }
 
   /// Follows the logs. A signal ends that with the rows that still wait for their window.

@@ -3,12 +3,13 @@ package import Ledger
 import OldPayments
 package import SegmentLog
 
+/// Receives a batch with its outcomes, and the ledger that lists its entries.
+package typealias BatchVisitor = (
+  BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState
+) throws(AuditError) -> VisitAction
+
 /// The outcomes of some batches, without a replay of all that comes before them.
 extension AgreedLog {
-  package typealias BatchVisitor = (
-    BatchHeader, borrowing RawSpan, [Outcome], borrowing LedgerState
-  ) throws(AuditError) -> Void
-
   /// A replay of more events than this is worth the time to make a filter of the old ids.
   private static var unfilteredEventCountMax: UInt64 { 20_000 }
 
@@ -40,8 +41,7 @@ extension AgreedLog {
     }
     return try replay(through: last, isPartial: true, listing: listing) {
       header, records, outcomes, ledger throws(AuditError) in
-      if wanted.take(header.index) { try visit(header, records, outcomes, ledger) }
-      return .proceed
+      try wanted.visit(header, records, outcomes, ledger, with: visit)
     }.state.digest
   }
 
@@ -56,8 +56,7 @@ extension AgreedLog {
     try forEachBatch(from: first, through: last) { header, records throws(AuditError) in
       isWhole = (try? ledger.apply(header, records, &outcomes)) != nil
       guard isWhole else { return .stop }
-      if wanted.take(header.index) { try visit(header, records, outcomes, ledger.state) }
-      return .proceed
+      return try wanted.visit(header, records, outcomes, ledger.state, with: visit)
     }
     return isWhole
   }
@@ -145,19 +144,18 @@ extension AgreedLog {
         header, records throws(AuditError) in
         var outcomes: [Outcome] = []
         isWhole = (try? state.recall(header.context, records: records, outcomes: &outcomes)) != nil
-        guard isWhole, wanted.take(header.index) else { return .stop }
+        guard isWhole else { return .stop }
         noteDerived(from: position.path)
         noteDerived(from: "\(source.data)/\(DerivedFileKind.results.rawValue)")
-        try visit(header, records, outcomes, state)
-        return .proceed
+        return try wanted.visit(header, records, outcomes, state, with: visit)
       }
     }
-    guard isWhole, last >= position.index else { return nil }
+    guard isWhole, wanted.next != nil || wanted.reached == position.index else { return nil }
     var ledger = ReplayedLedger(state)
     isWhole = try advance(&ledger, from: position.index.next, through: last, &wanted) {
       header, records, outcomes, ledger throws(AuditError) in
       noteDerived(from: position.path)
-      try visit(header, records, outcomes, ledger)
+      return try visit(header, records, outcomes, ledger)
     }
     return isWhole ? ledger.state.digest : nil
   }
@@ -170,6 +168,9 @@ private struct WantedBatches {
 
   init(_ parts: [ClosedRange<LogIndex>]) { self.parts = parts[...] }
 
+  /// The last batch that was visited.
+  private(set) var reached: LogIndex = .zero
+
   var nextPart: ClosedRange<LogIndex>? { parts.first }
   var next: LogIndex? { parts.first?.lowerBound }
 
@@ -179,15 +180,22 @@ private struct WantedBatches {
     return min(parts.prefix { $0.lowerBound < end }.last?.upperBound ?? .zero, end.previous)
   }
 
-  /// Removes a batch and returns true, if it is the next one.
-  mutating func take(_ index: LogIndex) -> Bool {
-    guard let part = parts.first, part.lowerBound == index else { return false }
-    if part.upperBound == index {
+  /// Visits a batch if it is the next one. Returns whether any is still wanted.
+  mutating func visit(
+    _ header: BatchHeader, _ records: borrowing RawSpan, _ outcomes: [Outcome],
+    _ ledger: borrowing LedgerState, with body: BatchVisitor
+  ) throws(AuditError) -> VisitAction {
+    guard let part = parts.first else { return .stop }
+    guard part.lowerBound == header.index else { return .proceed }
+    reached = header.index
+    if try body(header, records, outcomes, ledger) == .stop {
+      parts = []
+    } else if part.upperBound == reached {
       parts.removeFirst()
     } else {
-      parts[parts.startIndex] = index.next...part.upperBound
+      parts[parts.startIndex] = reached.next...part.upperBound
     }
-    return true
+    return parts.isEmpty ? .stop : .proceed
   }
 }
 

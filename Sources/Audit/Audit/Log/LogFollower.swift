@@ -55,7 +55,7 @@ package final class LogFollower<Files: LogFileSystem> {
     throw .replaced(last.header.index)
   }
 
-  /// Applies the rest of the batches that `log`, which was opened since, proves committed.
+  /// Applies the rest of the batches that `log` proves committed.
   package func finish(with log: AgreedLog<Files>, _ visit: Visit) throws(AuditError) {
     while ledger.index < log.committed,
       try advance(in: log.base.source.log, committed: log.committed, visit)

@@ -57,6 +57,11 @@ extension AgreedLog {
         start = min(start, found.first?.index ?? start)
         open = Set(found.flatMap(\.operation.referencedIDs)).subtracting(originals)
       }
+      // A request that refers to an operation may have overtaken it.
+      if let hybrid = header(at: start)?.stamp.hybrid {
+        let before: Int64 = hybrid.wallNanoseconds.minus(TimeModel.flightNanosecondsMax)
+        start = min(start, firstBatch(era: hybrid.era, wallNanoseconds: before))
+      }
       let parts: [ClosedRange<LogIndex>] = try batches(about: originals.union([id]), from: start)
       let members: MembershipChange? = try readFamily(
         of: originals.subtracting([id]), in: parts, into: &made)
@@ -184,6 +189,7 @@ extension AgreedLog {
           made.related.append((logged, relation))
         }
       }
+      return .proceed
     }
     return members
   }

@@ -19,6 +19,7 @@ extension AgreedLog {
       try pass.take(header, records, outcomes, isCommitted: true, of: ledger)
     }
     try pass.begin()
+    if options.last != nil { try follower.finish(with: self, take) }
     var idleCount: Int = 0
     while !pass.summary.hasMore, !isEnding() {
       idleCount = try follower.advance(take) ? 0 : idleCount + 1

@@ -8,8 +8,8 @@ struct LastRows {
 
   init(count: Int) { countMax = count }
 
-  /// The number of the first event's rows that are not among the last ones.
-  var surplusCount: Int { max(0, rowCount - countMax) }
+  /// Returns how many rows are not among the last ones, if so many further ones follow.
+  func surplusCount(with laterCount: Int = 0) -> Int { max(0, rowCount + laterCount - countMax) }
 
   var isFull: Bool { rowCount >= countMax }
 
@@ -17,15 +17,15 @@ struct LastRows {
     // A slice would otherwise keep the memory of all that it has dropped.
     if events.startIndex > events.count + 1024 { events = Array(events)[...] }
     events.append(event)
-    rowCount += Self.rowCount(of: event)
+    rowCount += event.entry.payload.shownRowCount
   }
 
   /// Removes and returns the first event, if none of its rows is among the last ones.
   mutating func popSurplus() -> Held? {
-    guard let first = events.first, Self.rowCount(of: first) <= surplusCount else { return nil }
-    rowCount -= Self.rowCount(of: first)
+    guard let first = events.first, first.entry.payload.shownRowCount <= surplusCount() else {
+      return nil
+    }
+    rowCount -= first.entry.payload.shownRowCount
     return events.removeFirst()
   }
-
-  private static func rowCount(of event: Held) -> Int { max(1, Int(event.entry.payload.rowCount)) }
 }

@@ -18,6 +18,7 @@ struct HeldEvent: BitwiseCopyable, Sendable {
   /// Whether a client has sent the event.
   var isOperation: Bool = false
 
+  var shownRowCount: Int { max(1, Int(rowCount)) }
   var record: Record { Record(kindNumber: kindNumber, body: Int(bodyStart)..<Int(bodyEnd)) }
 }
 

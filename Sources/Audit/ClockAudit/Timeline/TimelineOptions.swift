@@ -67,16 +67,23 @@ package struct TimelineOptions: Sendable {
   /// Whether only some of the rows are shown.
   var isCut: Bool { limit < .max || last != nil }
 
+  /// The maximum number of rows of a small question.
+  static let smallCountMax: Int = 100_000
+
   /// Whether so few rows are asked for that a part of the log may be enough.
   package var isSmall: Bool {
-    guard !groupsUncertain, filter.operations.clauses.isEmpty else { return false }
-    guard let last else { return limit <= Self.smallCountMax }
-    // The rows of an account and those of all events depend on earlier holds.
-    return last <= Self.smallCountMax && account == nil && !showsAll && !showsJournals
-      && (order == .corrected || order == .log)
+    guard let last else {
+      return limit <= Self.smallCountMax && !groupsUncertain && filter.operations.clauses.isEmpty
+    }
+    return last <= Self.smallCountMax && needsNoEarlierEvents
   }
 
-  private static let smallCountMax: Int = 100_000
+  /// Whether the rows of a period follow from its own events. Those of an account, and those of
+  /// expiries, depend on earlier holds.
+  package var needsNoEarlierEvents: Bool {
+    account == nil && !showsAll && !showsJournals && filter.operations.clauses.isEmpty
+      && (order == .corrected || order == .log)
+  }
 
   /// Whether particular operations are asked for, which are then shown even if they move no money.
   var isSelective: Bool {

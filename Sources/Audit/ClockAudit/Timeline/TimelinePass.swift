@@ -47,6 +47,10 @@ struct TimelinePass<Files: LogFileSystem> {
   var selection: TimelineRows
   /// Set while only the last rows are to be shown.
   private var last: LastRows?
+  /// The number of the rows that wait for their turn, and the last event that has one.
+  private var waiting: (rowCount: Int, through: EventSequence) = (0, .zero)
+  /// Of the rows that were waiting when the last ones were shown, those that are too early.
+  private var surplus: (rowCount: Int, through: EventSequence) = (0, .zero)
   /// The positions of the events that can be shown. One more than the limit, to know whether there
   /// are more.
   private var first: SmallestValues<Int64>?
@@ -169,6 +173,7 @@ struct TimelinePass<Files: LogFileSystem> {
   ) throws(AuditError) {
     let entry = Entry(key: key, payload: event)
     retained.use(event.slot)
+    waiting = (waiting.rowCount + event.shownRowCount, key.sequence)
     if options.order == .log {
       try show(entry, nil)
     } else if let lateness = sources[number].reorderer.push(entry) {
@@ -319,6 +324,7 @@ struct TimelinePass<Files: LogFileSystem> {
           slot: slot, bodyStart: Int32(record.body.lowerBound),
           bodyEnd: Int32(record.body.upperBound), kindNumber: record.kindNumber, outcome: 0))
       retained.use(slot)
+      waiting.rowCount += 1
       if let lateness = sources[place].reorderer.push(entry) { lates.append((entry, lateness)) }
     }
   }
@@ -415,27 +421,37 @@ struct TimelinePass<Files: LogFileSystem> {
     while let entry = late.next(before: nil) { try show(entry, nil) }
   }
 
-  /// Shows the last rows so far. From then on, all rows are shown.
+  /// Shows the last rows so far. Those that still wait for their window count among them. From then
+  /// on, the rows of all further events are shown.
   mutating func showLastRows() throws(AuditError) {
     guard let rows = last.take() else { return }
-    for (place, var event) in rows.events.enumerated() {
-      if place == 0 {
-        event.entry.payload.firstRow += Int32(rows.surplusCount)
-        event.entry.payload.rowCount -= Int32(rows.surplusCount)
-      }
-      try show(event.entry, event.lateness)
-    }
+    surplus = (rows.surplusCount(with: waiting.rowCount), waiting.through)
+    for event in rows.events { try print(event.entry, event.lateness) }
   }
 
   private mutating func show(
     _ entry: TimelineEntry<HeldEvent>, _ lateness: Lateness?
   ) throws(AuditError) {
-    guard last == nil else {
-      last?.append((entry, lateness))
-      while let old = last?.popSurplus() { retained.release(old.entry.payload.slot) }
-      return
-    }
+    waiting.rowCount -= entry.payload.shownRowCount
+    guard last != nil else { return try print(entry, lateness) }
+    last?.append((entry, lateness))
+    while let old = last?.popSurplus() { retained.release(old.entry.payload.slot) }
+  }
+
+  private mutating func print(
+    _ given: TimelineEntry<HeldEvent>, _ lateness: Lateness?
+  ) throws(AuditError) {
+    var entry: TimelineEntry<HeldEvent> = given
     let slot = entry.payload.slot
+    if surplus.rowCount > 0,
+      entry.key.sequence <= surplus.through || retained.batches[Int(slot)].isJournal
+    {
+      let count: Int = min(surplus.rowCount, entry.payload.shownRowCount)
+      surplus.rowCount -= count
+      guard count < entry.payload.shownRowCount else { return retained.release(slot) }
+      entry.payload.firstRow += Int32(count)
+      entry.payload.rowCount -= Int32(count)
+    }
     if !printer.isFull {
       try printer.show(entry, lateness, retained.batches[Int(slot)])
     }
