@@ -7,7 +7,8 @@ import Testing
 @Suite struct ProposalTests {
   /// The first ones have equal amounts that compete for one match, or batches that come apart.
   private static let bankSeeds =
-    [1053, 1099, 1120, 1191, 15_476_214] + seeds("SYNCPAY_BANK_SEEDS", count: 20)
+    [1053, 1099, 1120, 1191, 15_476_214, 5001, 5237, 5273, 5343, 5448]
+    + seeds("SYNCPAY_BANK_SEEDS", count: 20)
 
   @Test(arguments: [true, false])
   func `no series of downloads books an entry twice, even if all fit a rule`(isStable: Bool) throws
@@ -34,7 +35,7 @@ import Testing
         paid += new
         var context: Comment { "seed \(seed), day \(today):\n\(scene.text(.table))" }
         let surplus = bank.known(on: today).surplus(in: own + paid)
-        #expect(surplus == [], context)
+        #expect(surplus == [], "\(context)\(bank.history(of: surplus, in: own + paid))")
         #expect(!isStable || withheld.isEmpty, "\(context): \(withheld.map(\.why))")
         if !surplus.isEmpty { break }
         counts.proposed += new.count
@@ -83,7 +84,10 @@ import Testing
         let holds = bank.holds.filter { $0.days.contains(today) }.map { 100 * $0.amount }
         paid += try scene.proposed(rules, holds: holds)
         let surplus = bank.known(on: today).surplus(in: own + paid)
-        try #require(surplus == [], "seed \(seed), day \(today):\n\(scene.text(.table))")
+        try #require(
+          surplus == [],
+          "seed \(seed), day \(today):\n\(scene.text(.table))\(bank.history(of: surplus, in: own + paid))"
+        )
       }
       proposedCount += paid.count
     }

@@ -184,6 +184,15 @@ struct SeededBank {
     return surplus
   }
 
+  /// The entries of both sides with some amounts, for the message of a failure.
+  func history(of amounts: [Int], in ledger: [Movement]) -> String {
+    let own = ledger.filter { amounts.contains(Int($0.amount) / -100) }
+    return
+      (entries.filter { $0.amounts.contains(where: amounts.contains) }.map { "\($0)" }
+      + own.map { "\($0.id) \($0.date.number - day(0).number) \($0.reference)" })
+      .joined(separator: "\n")
+  }
+
   /// The same bank without the entries that nobody knows of yet.
   func known(on today: Int) -> SeededBank {
     var known = self

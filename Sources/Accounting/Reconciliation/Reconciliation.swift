@@ -254,6 +254,13 @@ package struct Reconciliation {
     for place in skipped where !open.contains(items[place].ledger[0]) {
       items[place].bookEarlier(reason)
     }
+    // A proposal of a skipped first day has counted as booked, but the bank may have moved it.
+    for place in items.indices where items[place].status == .matched && items[place].bank.isEmpty {
+      guard case let entry = items[place].ledger[0], open.contains(entry) else { continue }
+      items[place] = Item(
+        status: .onlyInLedger, ledger: [entry], why: reason, note: items[place].note,
+        difference: ledger[entry].amount)
+    }
     items += found.entries.filter { ledger[$0].date < bank.days.lowerBound }.map {
       Item(
         status: .onlyInLedger, ledger: [$0], why: reason, note: notes[bank.items.count + $0] ?? "",

@@ -159,7 +159,7 @@ package struct StatementSeries {
     let findings: [KnownEntries.Finding] =
       seenEntries?.findings(for: booked, in: statement, shared: sharedSum(with: statement))
       ?? booked.map { _ in .new }
-    let (start, earlierSum) = (entries.count, sum)
+    let start = entries.count
     var (lacking, parts) = ([BankEntry](), [Int: [BankDetails]]())
     for (entry, finding) in zip(booked, findings) {
       if case .twin(let twin) = finding { parts[twin] = entry.parts }
@@ -184,7 +184,7 @@ package struct StatementSeries {
           + " statements too, and count once."
       )
     }
-    follow(statement, adding: sum - earlierSum, isAdding: entries.count > start)
+    follow(statement, adding: entries[start...])
   }
 
   /// Returns the last day of a statement. CSV does not show the quiet days at its end.
@@ -246,8 +246,9 @@ package struct StatementSeries {
   }
 
   /// Checks that a statement follows the earlier ones, and takes its days and balances.
-  private mutating func follow(_ statement: ReadStatement, adding added: BankAmount, isAdding: Bool)
-  {
+  private mutating func follow(_ statement: ReadStatement, adding new: ArraySlice<BankEntry>) {
+    let isAdding: Bool = !new.isEmpty
+    let added: BankAmount = new.reduce(.zero) { $0 + $1.amount }
     let stated = statement.impliedOpening
     // This is the statement's balance just before its first new entry.
     let before = stated.map { $0 + statement.bookedSum - added }
@@ -265,8 +266,12 @@ package struct StatementSeries {
       return
     }
     if let last { checkGap(from: last, to: statement, before: before) }
-    opening = opening ?? before.map { $0 - (sum - added) }
-    closing = statement.closing ?? (before ?? closing).map { $0 + added }
+    // A notification may begin before the balances, which then include its first entries.
+    let included: BankAmount = new.reduce(.zero) {
+      stated == nil && $1.date < days?.lowerBound ?? .first ? $0 + $1.amount : $0
+    }
+    opening = opening.map { $0 - included } ?? before.map { $0 - (sum - added) }
+    closing = statement.closing ?? (before ?? closing).map { $0 + added - included }
     if statement.from != nil { days = min(from, days?.lowerBound ?? from)...through }
     last = statement
     last?.entries = []

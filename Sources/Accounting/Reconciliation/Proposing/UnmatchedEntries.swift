@@ -5,8 +5,17 @@ import PaymentFiles
 /// Those from proposals have the day that the bank gave them.
 struct UnmatchedEntries {
   private struct Kind: Hashable {
+    enum Part { case all, letters, digits }
+
     let amount: Int128
+    let part: Part
     let text: [UInt8]
+
+    init(_ amount: Int128, _ whole: String, _ part: Part) {
+      self.amount = amount
+      self.part = part
+      text = MatchText.plain(whole).filter { part == .all || $0.isDigit == (part == .digits) }
+    }
   }
 
   /// Entries from proposals that the statements should contain, but do not.
@@ -17,8 +26,9 @@ struct UnmatchedEntries {
   private(set) var open: [Dated] = []
   /// Entries before and after the period, which may or may not be unmatched.
   private(set) var unknown: [Dated] = []
-  /// How often an amount was proposed before the period: with a text, and with its letters alone.
-  private var counts: (exact: [Kind: Int], alike: [Kind: Int]) = ([:], [:])
+  /// How often an amount was proposed before the period: with a text, with its letters alone, and
+  /// with its digits alone.
+  private var counts: [Kind: Int] = [:]
 
   init(_ result: Reconciliation) {
     let (bank, ledger) = (result.bank, result.ledger)
@@ -38,9 +48,9 @@ struct UnmatchedEntries {
         proposed.append(one)
       }
       guard isEarlier else { continue }
-      let kinds: (exact: Kind, alike: Kind) = Self.kinds(one.amount, ledger[one.place].reference)
-      counts.exact[kinds.exact, default: 0] += 1
-      counts.alike[kinds.alike, default: 0] += 1
+      for part in [Kind.Part.all, .letters, .digits] {
+        counts[Kind(one.amount, ledger[one.place].reference, part), default: 0] += 1
+      }
     }
     for place in result.unmatched.entries {
       let one: Dated = Dated(place: place, day: ledger[place].date, amount: ledger[place].amount)
@@ -78,17 +88,13 @@ struct UnmatchedEntries {
     }
   }
 
-  private static func kinds(_ amount: Int128, _ text: String) -> (exact: Kind, alike: Kind) {
-    let plain: [UInt8] = MatchText.plain(text)
-    return (
-      Kind(amount: amount, text: plain), Kind(amount: amount, text: plain.filter { !$0.isDigit })
-    )
-  }
-
   /// Returns whether the bank charges this amount regularly. If so, the entry is new, and not an
   /// earlier one with a changed date.
   func recurs(_ one: Dated, _ details: BankDetails) -> Bool {
-    let kinds: (exact: Kind, alike: Kind) = Self.kinds(one.amount, details.proposedReference)
-    return counts.exact[kinds.exact] ?? 0 >= 2 || counts.alike[kinds.alike] ?? 0 >= 5
+    func count(_ part: Kind.Part) -> Int {
+      counts[Kind(one.amount, details.proposedReference, part)] ?? 0
+    }
+    // A text with a number of its own is that of one entry.
+    return count(.all) >= 2 || count(.letters) >= 5 && count(.digits) != 1
   }
 }

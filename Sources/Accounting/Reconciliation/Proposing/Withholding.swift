@@ -10,6 +10,7 @@ struct Withholding {
   /// Several bank entries of one day may add up to one earlier proposal. This maps the place of
   /// each such bank entry to that proposal.
   private var batches: [Int: Dated] = [:]
+  private let batchParts: DatedAmounts
   /// The bank entries that may be duplicates of doubtful entries which the ledger already has.
   private let possibleDuplicates: DatedAmounts
   /// For each amount, the id of an entry of the ledger that is not known to have cleared.
@@ -54,6 +55,7 @@ struct Withholding {
       candidates.take(parts)
       for part in parts { batches[part.place] = whole }
     }
+    batchParts = DatedAmounts(wanted.filter { !candidates.isFree($0) })
     // The ledger may have what lies between two statements.
     let isBridged: Bool = wanted.reduce(result.ledgerClosing) { $0 + $1.amount } == bank.closing
     isContradicted = bank.isContradictory || bank.areInConflict && !isBridged
@@ -139,7 +141,8 @@ struct Withholding {
     let window: Int = result.window
     return [
       result.bank.hasWholeDay(one.day) ? nil : proposedBatches.larger(than: one, within: window),
-      batches[one.place], strays.beside(one, within: window),
+      batchParts.equal(to: one, within: window).flatMap { batches[$0.place] },
+      strays.beside(one, within: window),
       proposed.beside(one, within: isBatch ? window : 0),
       proposed.parts(of: one, within: window)?[0],
     ].lazy.compactMap(\.self).first
