@@ -3,8 +3,11 @@
 import collections
 import datetime
 import json
+import os
+import pty
 import random
 import re
+import shlex
 import signal
 import subprocess
 from decimal import Decimal
@@ -228,6 +231,46 @@ def test_a_rejection_stops_the_import_and_its_rows_need_new_ids(start, tmp_path)
     path.write_text(path.read_text().replace("r9000,", "again,"))
     cli(cluster, "import", path)
     assert (balance(cluster, "shop"), balance(cluster, "late")) == ("19999.00", "1.00")
+
+
+def answered(cluster, answer, *words):
+    """The exit status and the output of an import at a terminal, where `answer` is typed."""
+    ours, theirs = pty.openpty()
+    os.write(ours, answer)
+    command = [f"{BIN}/syncpay", "import", *words, "--node", cluster.urls[0]]
+    streams = dict.fromkeys(("stdin", "stdout", "stderr"), theirs)
+    status = subprocess.run(command, env=ENVIRONMENT, timeout=60, check=False, **streams).returncode
+    said = os.read(ours, 1 << 16).decode()
+    os.close(ours)
+    os.close(theirs)
+    return status, said
+
+
+def test_a_terminal_is_asked_about_unread_columns_and_a_script_is_not(start, tmp_path):
+    cluster, header = start(1), HEADER.replace("\n", ",tila\n")
+    path = history(tmp_path, "a,bank,shop,1,EUR,2022-01-03,luonnos", header=header)
+    for answer in b"no\n", b"\n", b"\x04":
+        status, said = answered(cluster, answer, path)
+        assert status == 1 and "'tila': 'luonnos'" in said and "--ignore-column 'tila'" in said
+    status, said = answered(cluster, b"", path, "--dry-run")
+    assert status == 0 and "'luonnos'" in said and not logged(cluster)
+    assert answered(cluster, b"yes\n", path)[0] == 0 and balance(cluster, "shop") == "1.00"
+    for option in "--yes", "--ignore-column=tila":
+        assert answered(cluster, b"", path, option)[0] == 0
+    assert "Booked before: 1" in cli(cluster, "import", path)
+
+
+@pytest.mark.parametrize("command", [["import"], ["pay", "--file"]], ids=["import", "pay"])
+def test_the_option_in_a_refusal_books_just_the_posted_rows(start, tmp_path, command):
+    cluster = start(1)
+    rows = "bank,shop,1,EUR,draft", "bank,shop,20,EUR,posted", "bank,shop,300,EUR,cancel"
+    path = history(tmp_path, *rows, header="sender,receiver,amount,currency,parent_state\n")
+    said = cli(cluster, *command, path, "--ids=old", status=64)
+    pasted = shlex.split(re.search("--only '.*?'", said)[0])
+    assert report(cluster, *command, path, "--ids=old", *pasted, "--expect-count=1")["left_out"] == 2
+    assert [(one["transaction_id"], one["amount"]) for one in logged(cluster)] == [
+        ("old-2" if command == ["import"] else "old-3", "20.00")
+    ]
 
 
 def seeded_history(count, seed):

@@ -60,7 +60,7 @@ import Testing
     ("\(objects[0])\nnonsense", "line 2: 'nonsense' is not a JSON object"),
     ("{\n\"amount\": 1,\n\"sender\" \"a\"}", "line 3:"),
     (#"{"amount":1,"amount":2}"#, "specified twice"), (#"{"payments":[]}"#, "one payment"),
-    ("sender,receiver,amount,currency,Type\na,b,5,EUR,rent\na,c,5,EUR,hold", "line 3: 'Type' is"),
+    ("\(header.dropLast()),Type\nt,a,b,5,EUR,,rent\nu,a,c,5,EUR,,hold", "line 3: 'Type' is"),
     (#"{"sender":"a","receiver":"b","amount":1,"balancing":"sender"}"#, "'balancing' is 'sender'"),
     ("PK\u{3}\u{4}", "workbook"), ("\u{feff} <?xml", "XML"),
   ]

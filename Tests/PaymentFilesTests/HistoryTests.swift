@@ -97,21 +97,6 @@ import Testing
     #expect(fault(start + "metadata.a,metadata.a\na,b,c,1,EUR,1,2").contains("specified twice"))
   }
 
-  @Test func `a status that may mean a failure stops a file`() {
-    func file(_ first: String, _ second: String) -> String {
-      start + "Payment Status\na,b,c,1,EUR,\(first)\nd,b,c,1,EUR,\(second)\n"
-    }
-    for (first, second) in [
-      ("paid", "failed"), ("FAILED", "FAILED"), ("ok", "payout_canceled"), ("eaten", "paid"),
-    ] {
-      #expect(refusal(file(first, second)).contains("--ignore-column 'Payment Status'"))
-    }
-    for (first, second) in [("completed", "pending"), ("freigegeben", "Freigegeben")] {
-      #expect(refusal(file(first, second)).hasPrefix("paid"))
-    }
-    #expect(fault(file("completed", "pending")).contains("'pending'"))
-  }
-
   @Test func `a currency in a title is not taken for the one with which its code begins`() throws {
     let voucher = try #require(Currency(code: "GBP_VOUCHER".utf8, exponent: 2))
     for title in ["amount GBP_VOUCHER", "amount_gbp_voucher", "GBP_VOUCHER amount"] {

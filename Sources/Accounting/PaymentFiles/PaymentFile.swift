@@ -47,7 +47,7 @@ package struct PaymentFile {
     guard !input.isPipe else { return }
     while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
     try rewind()
-    while let row = try rows?.next() { try surveyor.take(try cells.payment(row)) }
+    while let row = try rows?.next() { _ = try surveyed(row) }
     try surveyor.finish()
     fileRemarks = rows?.remarks
     try rewind()
@@ -63,6 +63,9 @@ package struct PaymentFile {
         throw FileFault(
           "a pain.001 has no column of value dates: omit that --column."
             + (cells.options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
+      }
+      guard cells.options.selections.isEmpty else {
+        throw FileFault("a pain.001 has no columns: omit --only.")
       }
       rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
     } else {
@@ -107,43 +110,61 @@ package struct PaymentFile {
   package mutating func next(
     countMax: Int, byteCountMax: Int = .max
   ) throws(FileFault) -> [ReadPayment] {
-    // For a pipe, the decimal mark is only known after the whole part has been read.
-    var (part, payments) = ([FileRow](), [ReadPayment]())
-    var (byteCount, isAtEnd) = (0, false)
-    while part.count + payments.count < countMax, byteCount < byteCountMax {
-      guard let row = try rows?.next() else {
-        isAtEnd = true
-        break
+    var payments: [ReadPayment] = []
+    var isAtEnd: Bool = false
+    while payments.isEmpty, !isAtEnd {
+      // For a pipe, the decimal mark is only known after the whole part has been read.
+      var part: [FileRow] = []
+      var byteCount: Int = 0
+      while part.count + payments.count < countMax, byteCount < byteCountMax {
+        guard let row = try rows?.next() else {
+          isAtEnd = true
+          break
+        }
+        byteCount += row.byteCount
+        if input.isPipe {
+          cells.learnMark(from: row)
+          part.append(row)
+        } else if let payment = try payment(row) {
+          payments.append(payment)
+        }
       }
-      byteCount += row.byteCount
-      if input.isPipe {
-        cells.learnMark(from: row)
-        part.append(row)
-      } else {
-        payments.append(try payment(row))
-      }
+      payments += try part.map { row throws(FileFault) in try payment(row) }.compactMap(\.self)
     }
-    for row in part { payments.append(try payment(row)) }
-    if input.isPipe { try surveyor.checkCurrencies() }
+    if input.isPipe { try surveyor.checkPart() }
     if input.isPipe, isAtEnd { try surveyor.checkEnd() }
     return payments
   }
 
-  private mutating func payment(_ row: consuming FileRow) throws(FileFault) -> ReadPayment {
-    var payment = try cells.payment(row)
-    if input.isPipe { try surveyor.take(payment) }
-    guard let prefix = cells.options.idPrefix, payment.row.id == nil else {
-      if cells.options.isHistory { lastIDNumber += 1 }
-      return payment
+  /// Adds a row to the survey, and returns its payment unless it is left out.
+  private mutating func surveyed(_ row: consuming FileRow) throws(FileFault) -> ReadPayment? {
+    guard !row.isLeftOut else {
+      surveyor.leaveOut(row)
+      return nil
     }
+    let payment: ReadPayment = try cells.payment(row)
+    try surveyor.take(payment)
+    return payment
+  }
+
+  /// Returns a row's payment with its id, or nil if the row is left out.
+  private mutating func payment(_ row: consuming FileRow) throws(FileFault) -> ReadPayment? {
     // A generated id has the line number, unless the line has several payments. An import writes no
     // copy with ids, so it uses the row number, which a title or an empty line does not change.
+    if cells.options.isHistory {
+      lastIDNumber += 1
+    } else if cells.options.idPrefix != nil, row.id?.trimmed.isEmpty ?? true {
+      lastIDNumber = max(lastIDNumber + 1, row.line)
+    }
+    let read: ReadPayment? =
+      input.isPipe ? try surveyed(row) : row.isLeftOut ? nil : try cells.payment(row)
+    guard var payment = consume read else { return nil }
+    guard let prefix = cells.options.idPrefix, payment.row.id == nil else { return payment }
     guard !cells.options.isHistory || surveyor.survey.greatestIDNumber == 0 else {
       throw FileFault(
         "the file already has ids like \(prefix)-2, which --ids \(prefix) would generate "
           + "too. Give those rows ids with another prefix.")
     }
-    lastIDNumber = max(lastIDNumber + 1, cells.options.isHistory ? 0 : payment.line)
     let number = lastIDNumber + surveyor.survey.greatestIDNumber
     payment.idNumber = number
     payment.row.id = Cell(bytes: Array("\(prefix)-\(number)".utf8))

@@ -12,6 +12,8 @@ package struct ReadingOptions: Sendable {
   package var dateColumn: String?
   /// Names or numbers of columns and keys that are not read.
   package var ignoredColumns: [String] = []
+  /// The conditions that select the rows. Other rows are left out, but count for generated ids.
+  package var selections: [RowSelection] = []
   /// The sender of payments that have none.
   package var sender: String?
   /// The currency of payments that have none, in capitals.

@@ -28,7 +28,9 @@ struct CSVHeader {
       options.ignoredColumns.append(PaymentFile.proposalColumn)
     }
     // The first row may lack optional cells.
-    let numbers = (options.columns.values + [options.dateColumn ?? ""]).compactMap { Int($0) }
+    let named: [String] =
+      options.columns.values + [options.dateColumn ?? ""] + options.selections.map(\.column)
+    let numbers: [Int] = named.compactMap { Int($0) }
     let last = line == nil ? numbers.filter { $0 <= 1000 }.max() : nil
     while cells.count < last ?? 0 { cells.append(Cell(bytes: [])) }
     (self.separator, self.line) = (separator, line)
@@ -186,6 +188,10 @@ struct CSVHeader {
     }
     if let given = options.dateColumn, columns.count(where: \.isValueDate) != 1 {
       throw FileFault(line: line, "exactly one column must be '\(given)', which --column names.")
+    }
+    for given in options.selections.map(\.column)
+    where columns.count(where: { $0.selections.contains { $0.column == given } }) != 1 {
+      throw FileFault(line: line, "exactly one column must be '\(given)', which --only names.")
     }
     for (position, column) in columns.enumerated() where column.isUnknown {
       if let field = column.nearFields.first(where: { self.position(of: $0) == nil }) {

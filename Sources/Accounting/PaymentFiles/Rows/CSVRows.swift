@@ -8,7 +8,6 @@ struct CSVRows: RowSource {
   private(set) var remarks = Remarks()
   private var pending: CSVHeader.Text?
   private let amountPosition: Int
-  private let hasDates: Bool
   /// The number of columns up to the last one that has a name.
   private let namedColumnCount: Int
   private let isExported: Bool
@@ -21,6 +20,8 @@ struct CSVRows: RowSource {
   private var narrowest = Int.max
   private var split: (count: Int, line: Int, text: [UInt8])?
   private var hasWarnedOfCells = false
+  /// For a file without a header: the columns that its first row lacks.
+  private var furtherColumns: [ColumnName] = []
 
   var isJSON: Bool { false }
   var isProposal: Bool { header.isProposal }
@@ -35,7 +36,7 @@ struct CSVRows: RowSource {
     firstFields = columns.map(\.fields.first)
     twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
     amountPosition = found.header.position(of: .amount) ?? 0
-    hasDates = columns.contains(where: \.isValueDate)
+    let hasDates: Bool = columns.contains(where: \.isValueDate)
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     namedColumnCount = found.header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
@@ -159,23 +160,28 @@ struct CSVRows: RowSource {
       "\(text.shown) has \(cells.count) fields, and there are \(namedColumnCount) columns. \(cure)")
   }
 
-  private func row(_ cells: [Cell], line: Int) throws(FileFault) -> FileRow {
+  private mutating func row(_ cells: [Cell], line: Int) throws(FileFault) -> FileRow {
     var row = FileRow(line: line)
     row.isExported = isExported
     for position in 0..<namedColumnCount {
       var cell = position < cells.count ? cells[position] : Cell(bytes: [])
       if !cell.isBlank { row.filledCount += 1 }
-      if header.columns[position].isValueDate {
-        try row.take(date: cell, of: header.columns[position])
-      }
+      let column: ColumnName = header.columns[position]
+      if column.isSelecting { row.select(by: cell, of: column) }
+      if column.isValueDate { try row.take(date: cell, of: column) }
       guard let field = firstFields[position] else {
-        try row.take(cell, of: header.columns[position])
-        if !hasDates { try header.columns[position].requireNoDate(in: cell, of: row) }
+        try row.take(cell, of: column)
         continue
       }
       guard cell.bytes.reduce(0, |) < 0x80 || cell.isUTF8 else { throw text.invalid(line: line) }
       if header.isPadded, cell.kind == .plain { cell.bytes = cell.trimmed }
       row[field] = cell
+    }
+    for (place, cell) in cells.dropFirst(namedColumnCount).enumerated() where header.line == nil {
+      if place == furtherColumns.count {
+        furtherColumns.append(ColumnName("", number: namedColumnCount + place + 1, options))
+      }
+      try row.take(cell, of: furtherColumns[place])
     }
     for (field, first) in twins { row[field] = row[first] }
     try row.take(header.columns[amountPosition].unit)

@@ -2,8 +2,10 @@ import LedgerRecords
 import PlainText
 
 /// What the name of a column, or a key of JSON, means.
-struct ColumnName {
+final class ColumnName: Sendable {
   let name: String
+  /// The column's position in a CSV file, from 1.
+  let number: Int?
   /// The fields that are read from the column.
   let fields: [PaymentField]
   /// Whether an option says that the column is not read.
@@ -20,18 +22,18 @@ struct ColumnName {
   let isSecondDate: Bool
   /// The key under which the column's cells are stored as metadata.
   let metadataKey: [UInt8]?
-  /// Whether the column says if the payment was made.
-  let isStatus: Bool
-  private let mayBeStatus: Bool
+  /// Whether no field is read from the column, and no option ignores it.
+  let isUnread: Bool
+  /// What the name of an unread column suggests.
+  let purpose: ColumnPurpose
+  /// The selections that the column's cells must pass.
+  let selections: [RowSelection]
   private let isHistory: Bool
   private let mayChangeEffect: Bool
   /// The local date, if the column has the date on which to pay.
   private let today: String?
 
   static let metadataPrefix: String = "metadata."
-
-  private static let statusNames: [String] = ["", "payment", "payout", "transaction", "transfer"]
-    .map { $0 + "status" }
 
   private static let dateNames = [
     "date", "executiondate", "paydate", "paymentdate", "payon", "reqdexctndt",
@@ -56,6 +58,8 @@ struct ColumnName {
     let own = PaymentField(loosely: name)
     let isNamed = options.ignoredColumns.contains(where: isMeant)
     self.name = name
+    self.number = number
+    selections = options.selections.filter { isMeant($0.column) }
     fields = PaymentField.allCases.filter { field in
       options.columns[field].map(isMeant) ?? (field == own && !isNamed)
     }
@@ -68,19 +72,38 @@ struct ColumnName {
     let key: [UInt8] = Array(name.utf8.dropFirst(Self.metadataPrefix.utf8.count))
     let isMetadata: Bool = isFree && name.lowercased().hasPrefix(Self.metadataPrefix)
     metadataKey = isMetadata && !key.isEmpty ? key : nil
-    let isUnread = fields.isEmpty && !isNamed && !isValueDate && metadataKey == nil
+    isUnread = fields.isEmpty && !isNamed && !isValueDate && metadataKey == nil
     isHistory = options.isHistory
-    isStatus = isUnread && Self.statusNames.contains(simple)
-    mayBeStatus = isStatus || isUnread && ["state", "result", "outcome"].contains(simple)
-    mayChangeEffect =
-      mayBeStatus || isUnread && PaymentField.changesEffect(name, HoldOperation.name)
+    purpose = isUnread ? ColumnPurpose(ofName: name) : .unknown
+    mayChangeEffect = isUnread && PaymentField.changesEffect(name, HoldOperation.name)
     today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
     unit = fields.contains(.amount) ? AmountUnit(name, currencies: options.currencies) : nil
     isSequence = isAdded && simple == "sequence"
   }
 
   var isUnknown: Bool {
-    fields.isEmpty && !isIgnored && !isAdded && !isValueDate && metadataKey == nil
+    fields.isEmpty && !isIgnored && !isAdded && !isValueDate && metadataKey == nil && !isSelecting
+  }
+
+  var isSelecting: Bool { !selections.isEmpty }
+
+  /// The name in quotation marks, or the number of a column without one.
+  var title: String { name.isEmpty ? "column \(number ?? 0)" : Array(name.utf8).shown }
+
+  var ignoringOption: String { "--ignore-column " + Self.quoted(optionName) }
+
+  func option(selecting value: [UInt8]) -> String {
+    "--only " + Self.quoted("\(optionName)=\(value.bankText())")
+  }
+
+  /// How an option refers to the column.
+  private var optionName: String {
+    let isUsable: Bool = name.first.map { $0 != "-" && !$0.isNumber } == true && !name.contains("=")
+    return isUsable ? name : number.map(String.init) ?? name
+  }
+
+  private static func quoted(_ word: String) -> String {
+    "'" + word.utf8.flatMap { $0 == 0x27 ? Array(#"'\''"#.utf8) : [$0] }.text + "'"
   }
 
   /// Throws if the column is not read although its cell is a date. For a row without a date.
@@ -135,16 +158,15 @@ struct ColumnName {
     guard mayChangeEffect else { return }
     let value = cell.bytes.text
     // The output of `syncpay events` has such values.
-    let movesNothing: Bool =
-      ["rejected", StepType.expiry.name].contains(value.lowercased())
-      || mayBeStatus && RowStatus.isUnpaid(cell.bytes, inHistory: isHistory)
+    let movesNothing: Bool = ["rejected", StepType.expiry.name].contains(value.lowercased())
     guard movesNothing || PaymentField.changesEffect(name, value) else { return }
     throw FileFault(
       line: line,
       "'\(name)' is \(cell.bytes.shown), but a file can only contain immediate payments of "
         + "the full amount. "
         + (movesNothing ? "Remove such lines" : "Send such operations to POST /v1/operations")
-        + ", or pass --ignore-column '\(name)'.")
+        + ", select the others with \(option(selecting: Array("VALUE".utf8))), or pass "
+        + "\(ignoringOption).")
   }
 
   /// Returns the error for an unknown column whose name resembles that of a missing field.

@@ -56,8 +56,10 @@ struct FileRow: Sendable {
   /// A date that was read without the offset of its time.
   var ignoredOffset: [UInt8]?
   var metadata: [(key: [UInt8], value: [UInt8])] = []
-  /// The column that says whether the row was paid, and its cell.
-  var status: (column: String, text: [UInt8])?
+  /// The cells of the columns that are neither read nor ignored.
+  var unread: [(column: ColumnName, cell: Cell)] = []
+  /// Whether a ``RowSelection`` excludes the row.
+  var isLeftOut: Bool = false
 
   init(line: Int) { self.line = line }
 
@@ -119,11 +121,14 @@ struct FileRow: Sendable {
     if date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank { date = cell }
   }
 
-  /// Handles a cell that belongs to no payment field. Throws if it requests anything but a plain
-  /// payment.
+  /// Leaves the row out unless a cell passes the selections of its column.
+  mutating func select(by cell: Cell, of column: ColumnName) {
+    if !column.selections.allSatisfy({ $0.accepts(cell.bytes) }) { isLeftOut = true }
+  }
+
+  /// Handles a cell that belongs to no payment field.
   mutating func take(_ cell: Cell, of column: ColumnName) throws(FileFault) {
-    try column.requireNoEffect(of: cell, line: line)
-    if column.isStatus { status = (column.name, cell.bytes) }
+    if column.isUnread { unread.append((column, cell)) }
     guard let key = column.metadataKey, !cell.isBlank else { return }
     guard String(validating: cell.bytes, as: UTF8.self) != nil else {
       throw FileFault(line: line, "'\(column.name)' is not UTF-8. Name the file's --encoding.")

@@ -20,6 +20,9 @@ struct JSONRows: RowSource {
   /// The keys of recent objects.
   private var recentKeys: [[UInt8]: Key] = [:]
 
+  /// The selections whose keys the current object has not had yet.
+  private var openSelections: [RowSelection] = []
+
   init(_ source: TextSource, _ options: ReadingOptions) { (text, self.options) = (source, options) }
 
   var isJSON: Bool { true }
@@ -114,13 +117,21 @@ struct JSONRows: RowSource {
     return key
   }
 
+  private mutating func take(_ cell: Cell, of column: ColumnName, into row: inout FileRow)
+    throws(FileFault)
+  {
+    row.select(by: cell, of: column)
+    for met in column.selections { openSelections.removeAll { $0.column == met.column } }
+    try row.take(cell, of: column)
+  }
+
   private mutating func take(metadata cell: Cell, into row: inout FileRow) throws(FileFault) {
     guard !cell.isBlank else { return }
     guard cell.kind == .other, cell.bytes.contains(UInt8(ascii: "{")),
       let members = try? Self.members(cell.bytes), members.allSatisfy({ !$0.key.isEmpty })
     else { throw FileFault(line: row.line, "'metadata' must be an object whose keys have names.") }
     for member in members {
-      try row.take(member.cell, of: key(ColumnName.metadataPrefix.utf8 + member.key).column)
+      try take(member.cell, of: key(ColumnName.metadataPrefix.utf8 + member.key).column, into: &row)
     }
   }
 
@@ -133,12 +144,13 @@ struct JSONRows: RowSource {
     }
     var row = FileRow(line: line)
     let keys = members.map { key($0.key) }
+    openSelections = options.selections
     for (member, key) in zip(members, keys) {
       if options.isHistory, key.column.isUnknown, key.column.name == "metadata" {
         try take(metadata: member.cell, into: &row)
         continue
       }
-      try row.take(member.cell, of: key.column)
+      try take(member.cell, of: key.column, into: &row)
       if key.column.isValueDate {
         try row.take(date: member.cell, of: key.column)
       } else if key.column.isUnknown || key.column.isAdded {
@@ -161,9 +173,10 @@ struct JSONRows: RowSource {
     row.isExported = keys.count(where: \.column.isAdded) >= PaymentFile.addedColumns.count
     for (member, key) in zip(members, keys) {
       try row.take(key.column.unit)
-      if row.date == nil { try key.column.requireNoDate(in: member.cell, of: row) }
       if key.column.isSequence { row.take(sequence: member.cell) }
     }
+    if !openSelections.allSatisfy({ $0.accepts([]) }) { row.isLeftOut = true }
+    guard !row.isLeftOut else { return row }
     for key in keys {
       guard let field = key.nearFields.first(where: { row[$0] == nil }) else { continue }
       throw key.column.fault(near: field, line: line)

@@ -10,8 +10,12 @@ package struct FileSurvey: Sendable {
     package var minorUnits: Int128 = 0
   }
 
-  /// The number of rows.
+  /// The number of rows, without those that are left out.
   package var rowCount = 0
+  /// The number of rows that a ``RowSelection`` excludes.
+  package var leftOutCount: Int = 0
+  /// The columns with values that are neither read nor ignored.
+  package var unreadColumns: [UnreadColumn] = []
   /// The totals of the rows that can be paid, excluding repeated rows.
   package var totals: [Currency: Total] = [:]
   /// The number of rows that every node refuses.

@@ -20,7 +20,7 @@ struct Surveyor {
   private var previous: PaymentDraft?
   private var isExported = false
   private var totalRows = TotalRows()
-  private var statuses: RowStatus = RowStatus()
+  private var unread = UnreadColumns()
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
@@ -37,6 +37,11 @@ struct Surveyor {
     if warningCounts[kind, default: 0] <= countMax { survey.warnings.append(text()) }
   }
 
+  mutating func leaveOut(_ row: FileRow) {
+    survey.leftOutCount += 1
+    noteNumber(inID: row.id?.trimmed ?? [])
+  }
+
   mutating func take(_ payment: ReadPayment) throws(FileFault) {
     let line = payment.line
     survey.rowCount += 1
@@ -44,7 +49,7 @@ struct Surveyor {
     noteCurrency(payment)
     noteTexts(payment.row)
     noteDate(payment.row)
-    try statuses.take(payment.row)
+    try unread.take(payment.row)
     try noteID(payment)
     let draft: PaymentDraft
     do { draft = try payment.draft() } catch {
@@ -146,17 +151,20 @@ struct Surveyor {
         "line \(payment.line) has no transaction_id, so the file could not be sent again safely."
           + " Give each payment one, or let --ids NAME write a file in which each has one.")
     }
-    if let prefix = options.idPrefix, id.starts(with: "\(prefix)-".utf8),
-      let number = Int(Array(id.dropFirst(prefix.utf8.count + 1)).text), number < 1 << 60
-    {
-      survey.greatestIDNumber = max(survey.greatestIDNumber, number)
-    }
+    noteNumber(inID: id)
     guard warningCounts[.fragileID] == nil, SpreadsheetIDs.isFragile(id) else { return }
     warn(
       .fragileID,
       "line \(payment.line): a spreadsheet saves ids like \(id.shown) as other numbers or "
         + "as dates, and their payments would then be made again. Do not save this file with a "
         + "spreadsheet.")
+  }
+
+  private mutating func noteNumber(inID id: [UInt8]) {
+    guard let prefix = options.idPrefix, id.starts(with: "\(prefix)-".utf8),
+      let number = Int(Array(id.dropFirst(prefix.utf8.count + 1)).text), number < 1 << 60
+    else { return }
+    survey.greatestIDNumber = max(survey.greatestIDNumber, number)
   }
 
   private static let asciiTwins: [Unicode.Scalar: Unicode.Scalar] = [
@@ -214,8 +222,16 @@ struct Surveyor {
         + " payment. If two are meant, give each its own id.")
   }
 
-  /// Throws if the rows so far leave the currency of one in doubt.
-  mutating func checkCurrencies() throws(FileFault) {
+  /// Throws if the rows so far leave the meaning of one in doubt.
+  mutating func checkPart() throws(FileFault) {
+    survey.unreadColumns = unread.all
+    for column in survey.unreadColumns {
+      try ColumnCheck(column, isHistory: options.isHistory).run()
+    }
+    try checkCurrencies()
+  }
+
+  private mutating func checkCurrencies() throws(FileFault) {
     guard let (line, code) = currencies.other else { return }
     if let given = options.currency {
       guard currencies.empty == nil, currencies.absent == nil else { return }
@@ -237,6 +253,9 @@ struct Surveyor {
 
   /// Runs the checks that need the last row of a file or pipe.
   mutating func checkEnd() throws(FileFault) {
+    guard survey.rowCount > 0 || survey.leftOutCount == 0 else {
+      throw FileFault("no row has the values that --only names.")
+    }
     if let warning = try exchange(&totalRows, with: TotalRows()).finish(survey.totals) {
       survey.warnings.append(warning)
     }
@@ -244,7 +263,7 @@ struct Surveyor {
 
   /// Ends the survey of a whole file.
   mutating func finish() throws(FileFault) {
-    try checkCurrencies()
+    try checkPart()
     try checkEnd()
     var (ids, names) = (self.ids, self.names)
     self.ids = Repeats(heldCountMax: 0, scratch: nil)

@@ -67,7 +67,7 @@ struct PayFile: Sendable {
         .refused, "payments not allowed: \(file.survey.refusedCount). Nothing was paid.")
     }
     if !input.isPipe, nodes.format == .table { Terminal.note(file.survey.sentence) }
-    let skipped = file.survey.skipped
+    let original: FileSurvey = file.survey
     var (tally, fault) = try await nodes.withClient { client in
       let view = try await nodes.reachOne(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
@@ -86,7 +86,10 @@ struct PayFile: Sendable {
       if nodes.format == .table, fault == nil { Terminal.note(file.survey.sentence) }
     }
     var survey = file.survey
-    if copy != nil { survey.skipped = skipped }
+    if copy != nil {
+      survey.skipped = original.skipped
+      survey.leftOutCount = original.leftOutCount
+    }
     report(&tally, survey)
     try conclude(tally, fault)
   }

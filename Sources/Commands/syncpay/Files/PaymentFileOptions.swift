@@ -30,6 +30,12 @@ struct PaymentFileOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Do not read this column. Repeatable.", valueName: "column"))
   var ignoreColumn: [String] = []
 
+  @Option(
+    help: ArgumentHelp(
+      "Leave out the rows that have another value in this column: state=posted. Repeatable.",
+      valueName: "column=value"))
+  var only: [String] = []
+
   @Flag(help: "Keep an apostrophe before = + - or @ as part of the text.")
   var rawText = false
 
@@ -55,7 +61,7 @@ struct PaymentFileOptions: ParsableArguments {
       ("--expect-count", expectCount != nil),
       ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
       ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
-      ("--raw-text", rawText), ("--guarded-text", guardedText),
+      ("--only", !only.isEmpty), ("--raw-text", rawText), ("--guarded-text", guardedText),
       ("--allow-similar-names", allowSimilarNames),
       ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
     ]
@@ -94,6 +100,7 @@ struct PaymentFileOptions: ParsableArguments {
     (options.encoding, options.idPrefix, options.ignoredColumns) = (
       encoding, idPrefix, ignoreColumn
     )
+    options.selections = RowSelection.all(try only.map(Self.selection))
     tzset()
     let now = Int64(time(nil)) * 1_000_000_000
     let offset = Int64(ZoneOption.offset(now)) * 1_000_000_000
@@ -103,6 +110,15 @@ struct PaymentFileOptions: ParsableArguments {
     options.allowsSimilarNames = allowSimilarNames
     options.allowsSpreadsheetIDs = allowSpreadsheetIDs
     return options
+  }
+
+  private static func selection(_ text: String) throws -> (column: String, value: String) {
+    let parts: [Substring] = text.split(
+      separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    guard parts.count == 2, !parts[0].isEmpty else {
+      throw ValidationError("--only '\(text)' must be COLUMN=VALUE, like state=posted.")
+    }
+    return (String(parts[0]), String(parts[1]))
   }
 }
 

@@ -20,6 +20,7 @@ extension FileSurvey {
     if refusedCount > 0 { parts.append("\(refusedCount) not allowed") }
     return "\(rowCount) row\(rowCount == 1 ? "" : "s")"
       + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", ")) + "."
+      + (leftOutCount == 0 ? "" : " --only leaves out \(ReportText.grouped(leftOutCount)) more.")
   }
 
   /// Prints the skipped lines and the warnings on standard error.
@@ -39,8 +40,10 @@ extension FileSurvey {
       })
   }
 
-  /// Adds the field `skipped` to an object if any lines were skipped.
-  func addingSkipped(to json: JSONDocument) -> JSONDocument {
+  /// Adds the fields `skipped` and `left_out` to an object, if there are such lines and rows.
+  func addingSkipped(to given: JSONDocument) -> JSONDocument {
+    let json: JSONDocument =
+      leftOutCount == 0 ? given : given.setting(["left_out"], to: .number("\(leftOutCount)"))
     let lines: [JSONDocument] = skipped.map {
       ["line": .number("\($0.line)"), "reason": .string($0.reason)]
     }

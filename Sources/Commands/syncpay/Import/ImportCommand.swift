@@ -35,6 +35,9 @@ struct ImportCommand: OperatorCommand {
   @Flag(help: "Stop after the checks.")
   var dryRun: Bool = false
 
+  @Flag(help: "On a terminal, do not ask whether the unread columns may be ignored.")
+  var yes: Bool = false
+
   @Flag(help: "Open the accounts that do not exist, with the default limits.")
   var openAccounts: Bool = false
 
@@ -100,6 +103,7 @@ struct ImportCommand: OperatorCommand {
     Terminal.progress("reading \(file) …")
     var history: PaymentFile = try PaymentFile(onHost: try input.whole(), options)
     try describe(&history, today: today)
+    if !yes { try ColumnQuestion(history.survey.unreadColumns, file: file)?.ask(isDry: dryRun) }
     var sender: FileSender = FileSender(reader, hasDates: true)
     if history.isCreditTransfer { try await sender.check(transfers: &history) }
     if force { try await requireForce(&history, reader) }

@@ -30,44 +30,25 @@ struct BankWords {
     case balance(isAlone: Bool)
   }
 
-  static func set(_ text: String) -> Set<String> {
-    Set(text.split(separator: " ").map(String.init))
-  }
-
-  private static let debits: Set<String> = set(
-    "d dr db deb dbit debit débit debet debe s soll belastung af out outgoing withdrawal -")
-  private static let credits: Set<String> = set(
-    "c cr cre crdt credit crédit h haben haber gutschrift bij in incoming deposit +")
-  static let booked: Set<String> = set(
-    """
-    booked book posted cleared completed complete settled executed processed reconciled paid done \
-    success successful succeeded ok gebucht umsatzgebucht abgeschlossen ausgeführt geboekt \
-    voltooid uitgevoerd comptabilisé exécuté terminé effectué completado contabilizado completata \
-    contabilizzato eseguito
-    """)
-  private static let unbooked: Set<String> = set(
-    """
-    pending vorgemerkt umsatzvorgemerkt ausstehend offen pendiente authorised authorized declined \
-    denied failed reverted cancelled canceled rejected void voided scheduled processing memo attente
-    """)
-  private static let openings: Set<String> = set(
+  private static let openings: Set<String> = Vocabulary.set(
     """
     openingbalance beginningbalance balancebroughtforward anfangssaldo anfangsbestand \
     alterkontostand soldeinitial beginsaldo broughtforward saldoiniziale saldoinicial saldoanterior
     """)
-  private static let closings: Set<String> = set(
+  private static let closings: Set<String> = Vocabulary.set(
     """
     closingbalance endingbalance balancecarriedforward endsaldo schlusssaldo neuerkontostand \
     soldefinal eindsaldo carriedforward saldofinal saldofinale
     """)
-  private static let totals: Set<String> = set("total totals totale totaal subtotal sum summe")
-  private static let balances: Set<String> = set(
+  private static let totals: Set<String> = Vocabulary.set(
+    "total totals totale totaal subtotal sum summe")
+  private static let balances: Set<String> = Vocabulary.set(
     "balance bal saldo solde kontostand forward vortrag saldovortrag übertrag")
   /// Words that may accompany those for totals and balances without naming a counterparty.
-  private static let fillers: Set<String> = set(
+  private static let fillers: Set<String> = Vocabulary.set(
     "as of at on per am vom zum au al for the period grand amount debits credits eur usd gbp chf")
 
-  private static let moments: Set<String> = set(
+  private static let moments: Set<String> = Vocabulary.set(
     "previous prior last old start starting end current daily day running available statement")
 
   private let stated: [WordMeaning: Set<String>]
@@ -79,22 +60,11 @@ struct BankWords {
     }
   }
 
-  /// Normalizes a cell for comparison.
-  static func key(_ cell: [UInt8]) -> String { cell.bankText(byteCountMax: 100).lowercased() }
-
-  /// The runs of letters at the beginning of a cell, in lower case.
-  static func words(_ cell: [UInt8]) -> [String] {
-    cell.prefix(100).split { $0 < 0x80 && ($0 | 0x20) &- 0x61 >= 26 }.map { word in
-      let text: String = word.map { $0 < 0x80 ? $0 | 0x20 : $0 }.text
-      return word.contains { $0 >= 0x80 } ? text.lowercased() : text
-    }
-  }
-
   /// Returns a text without its numbers, which change from month to month. A text that has only
   /// numbers is kept.
   static func label(_ cell: [UInt8]) -> String {
-    let all: [String] = words(cell)
-    return all.isEmpty ? key(cell) : all.joined(separator: " ")
+    let all: [String] = Vocabulary.words(cell)
+    return all.isEmpty ? Vocabulary.key(cell) : all.joined(separator: " ")
   }
 
   /// Returns true if the user gave a word this meaning, false for a conflicting meaning, and nil
@@ -103,20 +73,12 @@ struct BankWords {
     meaning.alternatives.first { stated[$0]?.contains(key) == true }.map { $0 == meaning }
   }
 
-  static func isDebit(_ key: String) -> Bool? {
-    debits.contains(key) ? true : credits.contains(key) ? false : nil
-  }
+  func isDebit(_ key: String) -> Bool? { states(key, as: .debit) ?? Vocabulary.isDebit(key) }
 
-  func isDebit(_ key: String) -> Bool? { states(key, as: .debit) ?? Self.isDebit(key) }
-
-  func isBooked(_ key: String) -> Bool? {
-    let word: String = key.filter { $0 != " " }
-    return states(key, as: .booked)
-      ?? (Self.booked.contains(word) ? true : Self.unbooked.contains(word) ? false : nil)
-  }
+  func isBooked(_ key: String) -> Bool? { states(key, as: .booked) ?? Vocabulary.isBooked(key) }
 
   static func mentionsUnbooked(_ cell: [UInt8]) -> Bool {
-    words(cell).prefix(4).contains(where: unbooked.contains)
+    Vocabulary.words(cell).prefix(4).contains { Vocabulary.isBooked($0) == false }
   }
 
   /// Returns the label of a row, and the column that has it. `hasAmount` means that it could be an
@@ -128,7 +90,7 @@ struct BankWords {
         if stated[meaning]?.contains(Self.label(cell)) == true { return (.stated(meaning), place) }
       }
       guard found.label != .opening, found.label != .closing, cell.contains(where: { $0 >= 0x41 }),
-        let label = Self.label(of: Self.words(cell), hasAmount: hasAmount)
+        let label = Self.label(of: Vocabulary.words(cell), hasAmount: hasAmount)
       else { continue }
       found = (label, place)
     }
@@ -181,7 +143,7 @@ struct ColumnWords {
     for line in lines where all.count < Self.countMax && line.mayBeEntry {
       let cell: [UInt8] = line.row[place]
       if places[cell] == nil {
-        let key: String = BankWords.key(cell)
+        let key: String = Vocabulary.key(cell)
         places[cell] = all.firstIndex { $0.key == key } ?? all.count
         if places[cell] == all.count {
           all.append(Word(key: key, line: line.row.line, written: cell))

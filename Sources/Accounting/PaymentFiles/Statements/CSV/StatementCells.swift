@@ -228,7 +228,7 @@ struct StatementCells {
   private static func parseAmount(_ cell: [UInt8]) -> (AmountText, isDebit: Bool?)? {
     guard !cell.isEmpty else { return nil }
     let word = Array(cell.reversed().prefix { ($0 | 0x20) &- 0x61 < 26 }.reversed())
-    let isDebit: Bool? = word.isEmpty ? nil : BankWords.isDebit(BankWords.key(word))
+    let isDebit: Bool? = word.isEmpty ? nil : Vocabulary.isDebit(Vocabulary.key(word))
     return AmountText(Array(cell.dropLast(isDebit == nil ? 0 : word.count))).map { ($0, isDebit) }
   }
 

@@ -20,7 +20,9 @@ package enum StatementField: String, CaseIterable, Sendable {
 
   /// The titles that banks use for this field, normalized by ``StatementColumns/word(_:)``, in
   /// order of preference.
-  fileprivate var names: String {
+  var titles: [String] { names.split(separator: " ").map(String.init) }
+
+  private var names: String {
     switch self {
     case .date:
       """
@@ -96,9 +98,7 @@ package enum StatementField: String, CaseIterable, Sendable {
 
 /// The separator and the columns of a bank's CSV file.
 struct StatementColumns {
-  private static let names = StatementField.allCases.map {
-    ($0, $0.names.split(separator: " ").map(String.init))
-  }
+  private static let names = StatementField.allCases.map { ($0, $0.titles) }
 
   let separator: UInt8
   /// The column titles, which are empty if the file has no header.

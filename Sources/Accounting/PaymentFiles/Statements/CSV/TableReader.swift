@@ -193,7 +193,7 @@ struct TableReader {
     guard entries.count >= 3 || entries.count == 2 && rows.statement.opening != nil else { return }
     let sum: BankAmount = rows.statement.bookedSum
     func words(_ entry: BankEntry) -> [String] {
-      (entry.details.party + entry.details.texts).flatMap { BankWords.words(Array($0.utf8)) }
+      (entry.details.party + entry.details.texts).flatMap { Vocabulary.words(Array($0.utf8)) }
     }
     for (end, otherEnd) in [(entries.count - 1, 0), (0, entries.count - 1)] {
       let (own, line) = (entries[end], lines[rows.places[end]])

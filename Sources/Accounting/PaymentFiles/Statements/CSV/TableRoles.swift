@@ -22,10 +22,11 @@ struct TableRoles {
     let marksBooked: Bool = column.counts { words.isBooked($0) == true }.all > 0
     for line in lines where line.hasAmount && isBooked[line.row[statusPlace]] == nil {
       let cell: [UInt8] = line.row[statusPlace]
-      let key: String = BankWords.key(cell)
+      let key: String = Vocabulary.key(cell)
       var known: Bool? = words.isBooked(key) ?? (BankWords.mentionsUnbooked(cell) ? false : nil)
       // PayPal's "Balance Impact" has the direction of what is booked.
-      if key.count > 3 && BankWords.isDebit(key) != nil || ["", "-"].contains(key) && !marksBooked {
+      if key.count > 3 && Vocabulary.isDebit(key) != nil || ["", "-"].contains(key) && !marksBooked
+      {
         known = known ?? true
       }
       // Another column may have the status of a receipt, or of an order.
@@ -111,7 +112,7 @@ struct TableRoles {
   private func labelPlace(of line: TableLine) -> Int {
     let cells: [[UInt8]] = line.row.cells
     let texts: [Int] = [columns.places[.party]].compactMap(\.self) + columns.texts + cells.indices
-    return line.labelPlace ?? texts.first { !BankWords.words(line.row[$0]).isEmpty }
+    return line.labelPlace ?? texts.first { !Vocabulary.words(line.row[$0]).isEmpty }
       ?? cells.lastIndex { !$0.isEmpty } ?? 0
   }
 
@@ -129,7 +130,7 @@ struct TableRoles {
     if statusPlace != columns.places[.status] { layout.columns[.status] = nil }
     for (cell, answer) in isBooked where !cell.isEmpty {
       if statusPlace != columns.places[.status], case .known = answer { continue }
-      layout.state(BankWords.key(cell), as: answer(answers) ? .booked : .unbooked)
+      layout.state(Vocabulary.key(cell), as: answer(answers) ? .booked : .unbooked)
     }
   }
 }

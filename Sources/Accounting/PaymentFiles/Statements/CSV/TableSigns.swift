@@ -166,7 +166,7 @@ struct TableSigns {
   private mutating func askWord(
     of row: StatementTable.Row, in column: ColumnWords, _ questions: inout Questions
   ) {
-    let key: String = BankWords.key(row[place])
+    let key: String = Vocabulary.key(row[place])
     guard isDebit[key] == nil else { return }
     // Where one direction is marked, an empty cell is the other.
     let sides: Set<Bool?> =
@@ -192,7 +192,7 @@ struct TableSigns {
     }
     let amount: BankAmount = line.amount ?? .zero
     guard !line.isMarked else { return amount }
-    guard isColumnUsed(answers), let isDebit = isDebit[BankWords.key(line.row[place])] else {
+    guard isColumnUsed(answers), let isDebit = isDebit[Vocabulary.key(line.row[place])] else {
       let isBareDebit: Bool = (areUnmarkedDebits || areBareDebits(answers)) && !hasPlus(line)
       return isBareDebit || options.signs == .reversed ? -amount : amount
     }
