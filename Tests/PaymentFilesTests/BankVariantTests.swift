@@ -31,6 +31,13 @@ import Testing
       try booked("Date;Amount\n\(date);-5,00\n", [("date-order", order)]) == ["2025-10-03 -5.00"])
   }
 
+  @Test(arguments: ["3. Okt. 2025", "3 de octubre de 2025", "03-ott-25", "1759485600"])
+  func `a statement may have the dates that a history may have`(date: String) throws {
+    #expect(try booked("Date;Amount\n\(date);-5,00\n") == ["2025-10-03 -5.00"])
+    #expect(
+      fault { try booked("Date;Amount\n1234567890;-5,00\n03.10.2025;1\n") }.contains("line 2"))
+  }
+
   @Test func `a row without a posting date is pending, and no advice drops the booked ones`() throws
   {
     let dated =

@@ -38,6 +38,25 @@ import Testing
     #expect(try operations(start + "date\na,b,c,1,EUR,\(time)")[0].contains("\"2026-\(day)\""))
   }
 
+  @Test(arguments: [
+    ("created_utc", "23:30", "02-01"), ("Created (UTC)", "23:30+01:00", "01-31"),
+    ("timeGMT", "22:30", "01-31"), ("Date (UTC-05:00)", "18:00", "02-01"),
+    ("date GMT+9", "07:00", "01-30"), ("createdutc", "24:00", "02-01"),
+    ("date_utc-12", "", "01-31"),
+    ("outcome_time", "23:30", "01-31"), ("created_pst", "23:30", "warning"),
+    ("Date (America/New_York)", "23:30", "warning"),
+  ])
+  func `a column's name may give the zone of its times`(name: String, time: String, day: String)
+    throws
+  {
+    var options = ReadingOptions()
+    (options.isHistory, options.zone, options.dateColumn) = (true, .sample, "6")
+    let text = start + "\(name)\na,b,c,1,EUR,2026-01-31 \(time)"
+    var file = try PaymentFile(FileInput(Array(text.utf8)), options)
+    let isWarned = file.survey.warnings.contains { $0.contains("local to the books") }
+    #expect(try (isWarned ? "warning" : file.next(countMax: 1)[0].valueDate.suffix(5)) == day)
+  }
+
   @Test func `a zone that is not clear is refused, and pay warns of an offset`() throws {
     for zone in ["CST", "+1x", "+25:00"] {
       #expect(fault(start + "date\na,b,c,1,EUR,2026-01-31 23:30 \(zone)").contains("is ambiguous"))
@@ -122,6 +141,7 @@ import Testing
       "a;31.12.2022;eur;1.250\nb;2022-12-31;EUR;-1.010,5000\nc;2022-12-31;EUR;-0,00\n")
     #expect(zip(all, [125_000, -101_050, 0]).allSatisfy { $0.equals($1) && !$0.equals($1 + 1) })
     #expect(!all[1].equals(101_050))
+    #expect(try "\(read("a;02/01/2022;EUR;1\na;01/31/2022;EUR;1\n")[0].day)" == "2022-02-01")
     for rows in ["", "a;2022-12-31;EUR\n", "a;2022-12-31;EUR;1.250\n", "a;2022-12-31;XYZ9;1\n"] {
       #expect(throws: FileFault.self) { try read(rows) }
     }

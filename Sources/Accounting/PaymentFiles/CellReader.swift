@@ -6,14 +6,14 @@ struct CellReader {
   var options: ReadingOptions
   /// The first amount of the file that can be read under one decimal mark only.
   private(set) var evidence: (mark: DecimalMark, line: Int, text: [UInt8])?
-  /// The first date that shows whether the file writes the day or the month first.
-  private var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
-
-  /// Caches the most recent date cell, with and without its time, and the day that each means.
+  private(set) var dates: DateReader
+  /// The most recent date cell, and the day that it means.
   private var lastDate: (text: [UInt8], day: [UInt8]) = ([], [])
-  private var lastWritten: (text: [UInt8], day: Day)?
 
-  init(_ options: ReadingOptions) { self.options = options }
+  init(_ options: ReadingOptions) {
+    self.options = options
+    dates = DateReader(options)
+  }
 
   var mark: DecimalMark? { options.decimalMark ?? evidence?.mark }
 
@@ -23,6 +23,10 @@ struct CellReader {
       let mark = AmountText(cell.bytes)?.mark
     else { return }
     evidence = (mark, row.line, cell.bytes)
+  }
+
+  mutating func learnDateOrder(from row: FileRow) {
+    if let date = row.date, !date.isBlank { dates.learn(from: date.trimmed, line: row.line) }
   }
 
   /// Returns the payment of a row; without an id if the row has none. Most cells stay as they are,
@@ -48,12 +52,6 @@ struct CellReader {
       {
         row.currency = currency(row.currency)
       }
-      if let day = row.transfer?.day, options.datesTransfers {
-        row.date = Cell(bytes: Array(day.utf8))
-      }
-      if let date = row.date {
-        row.date = Cell(bytes: date.isBlank ? [] : try day(date.trimmed, of: &row))
-      }
       if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil {
         try AmountUnit.require(symbol, of: row.code)
       }
@@ -65,44 +63,24 @@ struct CellReader {
       fault.mayLackCurrency = (try? Currency(iso4217: row.code)) == nil
       throw fault
     }
+    try readDate(of: &row)
     return ReadPayment(row: row, currencies: options.currencies)
   }
 
-  /// Returns the day of a row, as 2026-01-02.
-  private mutating func day(_ text: [UInt8], of row: inout FileRow) throws(FileFault) -> [UInt8] {
-    // Most files are sorted by date.
-    if text == lastDate.text { return lastDate.day }
-    let date: [UInt8] = WrittenDate.withoutTime(text)
-    if date != lastWritten?.text {
-      lastWritten = (date, try WrittenDate.day(text, today: options.today))
-      try requireOneOrder(text, line: row.line)
+  /// Replaces a row's date with its day, as 2026-01-02.
+  private mutating func readDate(of row: inout FileRow) throws(FileFault) {
+    if let day = row.transfer?.day, options.datesTransfers {
+      row.date = Cell(bytes: Array(day.utf8))
     }
-    var day: Day = lastWritten?.day ?? .first
-    switch WrittenTime(text.dropFirst(date.count)) {
-    case .local: break
-    case .endOfDay: if options.isHistory { day = day + 1 }
-    case _ where !options.isHistory: row.ignoredOffset = text
-    case .unknown:
-      throw FileFault("the time zone in \(text.shown) is ambiguous. Write its offset, like +01:00.")
-    case .utc(let second):
-      guard let zone = options.zone else {
-        throw FileFault(
-          "\(text.shown) cannot be converted, because this host has no data for the time "
-            + "zone of the books. Install tzdata.")
-      }
-      day = zone.day(at: day.start + Int64(second) * 1_000_000_000)
+    guard let date = row.date else { return }
+    guard !date.isBlank else { return row.date = Cell(bytes: []) }
+    let text: [UInt8] = date.trimmed
+    if text != lastDate.text {
+      let (day, remark) = try dates.day(text, line: row.line, zone: row.dateColumn?.zone)
+      row.dateRemark = remark
+      lastDate = (text, Array(day.description.utf8))
     }
-    lastDate = (text, Array(day.description.utf8))
-    return lastDate.day
-  }
-
-  private mutating func requireOneOrder(_ text: [UInt8], line: Int) throws(FileFault) {
-    guard let order = WrittenDate.order(shownBy: text) else { return }
-    firstDate = firstDate ?? (order, line, text)
-    guard let first = firstDate, first.order != order else { return }
-    throw FileFault(
-      "the date \(text.shown) has its day and month in another order than \(first.text.shown) in"
-        + " line \(first.line). Write all dates like 2026-11-30.")
+    row.date = Cell(bytes: lastDate.day)
   }
 
   /// Returns whether a CSV cell starts with the apostrophe that exports put before a formula.

@@ -46,11 +46,24 @@ package struct PaymentFile {
     }
     guard !input.isPipe else { return }
     while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
-    try rewind()
-    while let row = try rows?.next() { _ = try surveyed(row) }
+    let fresh: Surveyor = surveyor
+    do { try forEachRow { file, row throws(FileFault) in _ = try file.surveyed(row) } } catch {
+      // Few files need their other rows to show the order of day and month.
+      guard cells.dates.lacksProof else { throw error }
+      try forEachRow { file, row in file.cells.learnDateOrder(from: row) }
+      surveyor = fresh
+      try forEachRow { file, row throws(FileFault) in _ = try file.surveyed(row) }
+    }
     try surveyor.finish()
     fileRemarks = rows?.remarks
     try rewind()
+  }
+
+  private mutating func forEachRow(_ body: (inout PaymentFile, FileRow) throws(FileFault) -> Void)
+    throws(FileFault)
+  {
+    try rewind()
+    while let row = try rows?.next() { try body(&self, row) }
   }
 
   /// Returns to the first payment of a file. A pipe cannot.
@@ -100,6 +113,7 @@ package struct PaymentFile {
     let reason = cells.evidence.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
     return "\(rows.text.encoding), \(rows.dialect)"
       + (cells.mark.map { ", decimal \($0)\(reason)" } ?? "")
+      + (cells.dates.order.map { ", dates in the order \($0.rawValue)" } ?? "")
   }
 
   /// The number of bytes that have been read since the beginning.
@@ -113,7 +127,7 @@ package struct PaymentFile {
     var payments: [ReadPayment] = []
     var isAtEnd: Bool = false
     while payments.isEmpty, !isAtEnd {
-      // For a pipe, the decimal mark is only known after the whole part has been read.
+      // For a pipe, the decimal mark and the order of dates are only known after the whole part has been read.
       var part: [FileRow] = []
       var byteCount: Int = 0
       while part.count + payments.count < countMax, byteCount < byteCountMax {
@@ -124,6 +138,7 @@ package struct PaymentFile {
         byteCount += row.byteCount
         if input.isPipe {
           cells.learnMark(from: row)
+          cells.learnDateOrder(from: row)
           part.append(row)
         } else if let payment = try payment(row) {
           payments.append(payment)

@@ -6,6 +6,8 @@ package struct ReadingOptions: Sendable {
   package var encoding: String?
   /// The decimal mark of amounts in text; nil: the file must show it.
   package var decimalMark: DecimalMark?
+  /// The order of day, month and year; nil: the file must show it.
+  package var dateOrder: DateOrder?
   /// The column or key that has a field: its name, or in CSV its number, from 1.
   package var columns: [PaymentField: String] = [:]
   /// The column or key with the value date, which is only read if this is set.

@@ -22,14 +22,21 @@ package struct StatedBalance: Sendable {
       && Amount.areEqual(String(balance.trimmingPrefix("-")), String(text.trimmingPrefix("-")))
   }
 
-  /// Reads all balances from a CSV file. Only the options' encoding, decimal mark and currencies
-  /// apply.
+  /// Reads all balances from a CSV file. Only the options' encoding, decimal mark, order of
+  /// dates and currencies apply.
   package static func all(in input: FileInput, _ options: ReadingOptions) throws(FileFault)
     -> [StatedBalance]
   {
     var mark: DecimalMark? = options.decimalMark
     var rows: NamedColumns = try NamedColumns(input, columns, encoding: options.encoding)
-    while mark == nil, let row = try rows.next() { mark = AmountText(row.cells[3])?.mark }
+    // A balance belongs to the day as it is written, whatever time follows it.
+    var plain = ReadingOptions()
+    plain.dateOrder = options.dateOrder
+    var dates = DateReader(plain)
+    while let row = try rows.next() {
+      mark = mark ?? AmountText(row.cells[3])?.mark
+      dates.learn(from: Cell(bytes: row.cells[0]).trimmed, line: row.line)
+    }
     rows = try NamedColumns(input, columns, encoding: options.encoding)
     var all: [StatedBalance] = []
     while let (line, cells, isComplete) = try rows.next() {
@@ -37,8 +44,10 @@ package struct StatedBalance: Sendable {
       guard isComplete else {
         throw FileFault(line: line, "the row has more or fewer fields than there are columns.")
       }
-      do { all.append(try StatedBalance(cells, line: line, mark: mark, options.currencies)) } catch
-      {
+      let day: Day = try dates.day(Cell(bytes: cells[0]).trimmed, line: line).day
+      do {
+        all.append(try StatedBalance(cells, line: line, day: day, mark: mark, options.currencies))
+      } catch {
         throw FileFault(line: line, error.message)
       }
     }
@@ -46,7 +55,7 @@ package struct StatedBalance: Sendable {
     return all
   }
 
-  private init(_ cells: [[UInt8]], line: Int, mark: DecimalMark?, _ defined: CurrencyList)
+  private init(_ cells: [[UInt8]], line: Int, day: Day, mark: DecimalMark?, _ defined: CurrencyList)
     throws(FileFault)
   {
     let texts: [[UInt8]] = cells.map { Cell(bytes: $0).trimmed }
@@ -61,7 +70,7 @@ package struct StatedBalance: Sendable {
       throw FileFault("the balance \(texts[3].shown) is not a number: write it like -1250.50.")
     }
     (self.line, account) = (line, AccountKey(name: name, currency: currency))
-    day = try WrittenDate.day(texts[0], today: nil)
+    self.day = day
     balance = try amount.number(in: code, decimals: currency.exponent, mark: mark).text
   }
 }

@@ -20,6 +20,8 @@ final class ColumnName: Sendable {
   let isValueDate: Bool
   /// Whether the column has the value date only if no other column does.
   let isSecondDate: Bool
+  /// The time zone that the name of a column of value dates states.
+  let zone: ColumnZone?
   /// The key under which the column's cells are stored as metadata.
   let metadataKey: [UInt8]?
   /// Whether no field is read from the column, and no option ignores it.
@@ -68,6 +70,7 @@ final class ColumnName: Sendable {
     let isFree: Bool = options.isHistory && fields.isEmpty && !isNamed
     isValueDate =
       options.dateColumn.map(isMeant) ?? (isFree && ["valuedate", "date"].contains(simple))
+    zone = isValueDate ? ColumnZone(ofName: name) : nil
     isSecondDate = options.dateColumn == nil && simple == "date"
     let key: [UInt8] = Array(name.utf8.dropFirst(Self.metadataPrefix.utf8.count))
     let isMetadata: Bool = isFree && name.lowercased().hasPrefix(Self.metadataPrefix)

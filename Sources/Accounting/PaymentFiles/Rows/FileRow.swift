@@ -53,8 +53,9 @@ struct FileRow: Sendable {
   /// The row's value date; blank if it has none, and nil if the file's dates are not read.
   var date: Cell?
   private var hasDates: (first: Bool, second: Bool) = (false, false)
-  /// A date that was read without the offset of its time.
-  var ignoredOffset: [UInt8]?
+  /// The column that ``date`` is from.
+  private(set) var dateColumn: ColumnName?
+  var dateRemark: DateReader.Remark?
   var metadata: [(key: [UInt8], value: [UInt8])] = []
   /// The cells of the columns that are neither read nor ignored.
   var unread: [(column: ColumnName, cell: Cell)] = []
@@ -118,7 +119,9 @@ struct FileRow: Sendable {
     guard !isRepeated else {
       throw FileFault(line: line, "the value date is specified twice: remove one.")
     }
-    if date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank { date = cell }
+    guard date?.isBlank ?? true || !column.isSecondDate && !cell.isBlank else { return }
+    date = cell
+    dateColumn = column
   }
 
   /// Leaves the row out unless a cell passes the selections of its column.

@@ -112,11 +112,19 @@ struct Surveyor {
 
   private mutating func noteDate(_ row: FileRow) {
     if row.date?.isBlank ?? true { survey.undatedCount += 1 }
-    guard let text = row.ignoredOffset else { return }
-    warn(
-      .offset,
-      "line \(row.line): \(text.shown) is booked on the day as it is written, whatever its "
-        + "offset. 'syncpay import' converts times to the time zone of the books.")
+    switch row.dateRemark {
+    case .ignoredOffset(let text):
+      warn(
+        .offset,
+        "line \(row.line): \(text.shown) is booked on the day as it is written, whatever its "
+          + "offset. 'syncpay import' converts times to the time zone of the books.")
+    case .ignoredZone(let name):
+      warn(
+        .offset,
+        "the times are taken as local to the books, although their column names the zone \(name). "
+          + "To convert them, give each its offset, or name the column like 'time (UTC-05:00)'.")
+    case nil: break
+    }
   }
 
   private mutating func noteCurrency(_ payment: ReadPayment) {

@@ -21,6 +21,9 @@ struct PaymentFileOptions: ParsableArguments {
   @Option(help: "The file's encoding, if it is neither UTF-8 nor UTF-16: windows-1252.")
   var encoding: String?
 
+  @Option(help: "The order of day, month and year, if dates like 01/02/2026 are ambiguous.")
+  var dateOrder: DateOrder?
+
   @Option(
     help: ArgumentHelp(
       "Read a field from the column with this name or number: sender=nameOrig. Repeatable.",
@@ -61,7 +64,8 @@ struct PaymentFileOptions: ParsableArguments {
       ("--expect-count", expectCount != nil),
       ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
       ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
-      ("--only", !only.isEmpty), ("--raw-text", rawText), ("--guarded-text", guardedText),
+      ("--only", !only.isEmpty), ("--date-order", dateOrder != nil), ("--raw-text", rawText),
+      ("--guarded-text", guardedText),
       ("--allow-similar-names", allowSimilarNames),
       ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
     ]
@@ -101,6 +105,7 @@ struct PaymentFileOptions: ParsableArguments {
       encoding, idPrefix, ignoreColumn
     )
     options.selections = RowSelection.all(try only.map(Self.selection))
+    options.dateOrder = dateOrder
     tzset()
     let now = Int64(time(nil)) * 1_000_000_000
     let offset = Int64(ZoneOption.offset(now)) * 1_000_000_000

@@ -98,7 +98,7 @@ struct BankWords {
   }
 
   private static func label(of all: [String], hasAmount: Bool) -> Label? {
-    let words: [String] = all.filter { !fillers.contains($0) && !WrittenDate.isMonth($0) }
+    let words: [String] = all.filter { !fillers.contains($0) && !MonthNames.isMonth($0) }
     var phrase: String = ""
     for (place, word) in words.prefix(3).enumerated() {
       phrase += word

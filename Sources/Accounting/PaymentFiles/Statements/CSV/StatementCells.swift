@@ -41,6 +41,8 @@ struct StatementCells {
   private(set) var currency: String?
   /// The order of day, month and year, or nil if every order gives the same dates.
   private var order: DateOrder?
+  /// Whether all dates are seconds since 1970. Their days are those of UTC.
+  private var isInSeconds: Bool = true
   private var days: [[UInt8]: Day] = [:]
   private let words: BankWords
   private let isReversed: Bool
@@ -50,18 +52,22 @@ struct StatementCells {
     isReversed = options.signs == .reversed
     let places = columns.places
     let unit: AmountUnit? = columns.unit(of: [.amount, .debit, .credit, .balance])
-    var (symbol, dates) = (unit?.symbol, [[UInt8]: Int]())
+    var symbol: String? = unit?.symbol
+    var proof = DateOrderProof(.unlessSpread)
     for row in all where hasAmount(row) {
       let written = [.date, .valueDate].map { row[places[$0]] }.filter(WrittenDate.mayBeDay)
       guard !written.isEmpty else { continue }
-      for date in written.map(WrittenDate.withoutTime) { dates[date] = dates[date] ?? row.line }
+      for date in written.map(WrittenDate.withoutTime) {
+        isInSeconds = isInSeconds && WrittenDate.secondsSince1970(date) != nil
+        if !isInSeconds { proof.take(date, line: row.line) }
+      }
       for field in [StatementField.amount, .debit, .credit, .balance] {
         guard let (text, _) = Self.parseAmount(row[places[field]]) else { continue }
         mark = mark ?? text.mark
         if symbol == nil, !text.symbol.isEmpty { symbol = text.symbol }
       }
     }
-    order = if let given = options.dateOrder { given } else { try Self.order(of: dates) }
+    order = if let given = options.dateOrder { given } else { try proof.order() }
     currency = unit?.code ?? Self.currency(of: symbol, given: options.currency)
     if let code = unit?.unknownCode, unit?.isMereWord == false,
       !CurrencySymbols.isSymbol(code, of: currency ?? "")
@@ -155,47 +161,11 @@ struct StatementCells {
     return usualCurrencies[symbol] ?? given
   }
 
-  /// Returns the only order of day and month under which all dates are valid. `dates` pairs each
-  /// date with the line where it first appears.
-  private static func order(of dates: [[UInt8]: Int]) throws(FileFault) -> DateOrder? {
-    let sorted = dates.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }
-    let readings = DateOrder.allCases.map { order in
-      (
-        order: order,
-        days: sorted.map { order.isUsual(for: $0.key) ? WrittenDate.day($0.key, order) : nil }
-      )
-    }
-    var whole = readings.filter { !$0.days.contains(nil) }
-    // A two-digit year may also come first, unless that spreads the entries over many years. With
-    // dots as separators this is rare, so it is considered only if the other order spreads them.
-    let yearFirst: [Day?] = sorted.map { WrittenDate.day($0.key, .ymd) }
-    if let usual = whole.first, !yearFirst.contains(nil), whole.last?.order != .ymd {
-      let spans: [Int] = [usual.days, yearFirst].map { $0.compactMap { $0?.number } }
-        .map { ($0.max() ?? 0) - ($0.min() ?? 0) }
-      let hasPoints: Bool = sorted.contains { $0.key.contains(UInt8(ascii: ".")) }
-      if hasPoints ? spans[0] > spans[1] + 300 : spans[1] < spans[0] + 300 {
-        whole.append((.ymd, yearFirst))
-      }
-    }
-    guard let first = whole.first else {
-      // The invalid date is reported later, when its row is read.
-      return readings.min { $0.days.count { $0 == nil } < $1.days.count { $0 == nil } }?.order
-        ?? .dmy
-    }
-    guard let other = whole.first(where: { $0.days != first.days }),
-      let place = sorted.indices.first(where: { first.days[$0] != other.days[$0] })
-    else { return whole.count == 1 ? first.order : nil }
-    let cures = [first, other].map {
-      "--date-order \($0.order.rawValue) reads \($0.days[place] ?? .first)"
-    }
-    throw FileFault(
-      line: sorted[place].value,
-      "the date \(sorted[place].key.shown) is ambiguous, and no other date shows the order "
-        + "of day and month: \(cures.joined(separator: ", and ")).")
-  }
-
   private mutating func day(_ text: [UInt8], line: Int) throws(FileFault) -> Day {
     let date = WrittenDate.withoutTime(text)
+    if isInSeconds, let seconds = WrittenDate.secondsSince1970(date) {
+      return Day(seconds / 86_400)
+    }
     if let known = days[date] { return known }
     guard let day = WrittenDate.day(date, order ?? .dmy) else {
       throw FileFault(

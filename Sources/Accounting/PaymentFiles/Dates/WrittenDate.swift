@@ -25,29 +25,21 @@ package enum DateOrder: String, CaseIterable, Sendable {
 
 /// Dates as people write them.
 enum WrittenDate {
-  private static let monthNames = """
-    january february march april may june july august september october november december
-    """.split(separator: " ")
-  private static let months = monthNames.map { $0.prefix(3) }
-
-  private static let monthWords: Set<String> = Set((monthNames + months).map(String.init))
-
-  static func isMonth(_ word: String) -> Bool { monthWords.contains(word) }
-
   /// Returns the earliest date that a text may mean, as 2026-01-02, or nil if it is none.
   static func earliest(_ text: [UInt8]) -> String? {
     guard let first = days(text).min(), (0..<100_000).contains(first) else { return nil }
     return Day(first).description
   }
 
-  /// Parses a value date. If `today` is given, a date too far after it is refused.
-  static func day(_ text: [UInt8], today: String?) throws(FileFault) -> Day {
-    let day = if let plain = Day(text: text) { plain } else { try unambiguousDay(by: text) }
-    if let today = today.flatMap({ Day(text: $0.utf8) }), day > today + 366 {
-      throw FileFault(
-        "the date \(text.shown) is read as \(day), which is more than 366 days ahead.")
-    }
-    return day
+  /// Returns the number that a text of 9 or 10 digits is, without its fraction.
+  static func secondsSince1970(_ text: [UInt8]) -> Int? {
+    let whole: ArraySlice<UInt8> = text.prefix(while: \.isDigit)
+    let rest: ArraySlice<UInt8> = text.dropFirst(whole.count)
+    guard (9...10).contains(whole.count), whole.first != 0x30,
+      rest.isEmpty || rest.first == 0x2e && rest.dropFirst().allSatisfy(\.isDigit),
+      let seconds = Int(Array(whole).text), seconds / 86_400 <= Day.last.number
+    else { return nil }
+    return seconds
   }
 
   /// Returns the day that a text means in an order, or nil if there is none.
@@ -66,8 +58,9 @@ enum WrittenDate {
 
   /// Returns whether a text has the digits of a date, and at most the name of a month besides.
   static func mayBeDay(_ text: [UInt8]) -> Bool {
-    text.count(where: \.isDigit) >= 3 && withoutTime(text).count { $0 >= 0x41 } <= 9
-      && text.prefix(11).contains(where: \.isDigit)
+    guard text.count(where: \.isDigit) >= 3, case let date = withoutTime(text) else { return false }
+    return date.count { $0 >= 0x41 } <= 9 && text.prefix(11).contains(where: \.isDigit)
+      || date.count <= 30 && isWellFormed(date)
   }
 
   static func withoutTime(_ text: [UInt8]) -> [UInt8] {
@@ -76,30 +69,35 @@ enum WrittenDate {
     return Array(date[..<(date.lastIndex { " Tt".utf8.contains($0) } ?? 0)])
   }
 
-  /// Returns the one day that a text means. A time of day may follow it.
-  private static func unambiguousDay(by text: [UInt8]) throws(FileFault) -> Day {
-    let date = withoutTime(text)
-    let parts = date.split { "-./, ".utf8.contains($0) }.map { Array($0).text.lowercased() }
-    let numbers = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)
-    let names = parts.count { part in part.count >= 3 && monthNames.contains { $0.hasPrefix(part) }
-    }
+  /// Returns whether a text is nothing but a day, a month and a year.
+  static func isWellFormed(_ date: [UInt8]) -> Bool {
+    var parts: [String] = parts(of: date)
+    if parts.count == 1, let joined = Self.parts(ofJoined: parts[0], .dmy) { parts = joined }
+    let digitCounts: [Int] = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)
+    let nameCount: Int = parts.count { MonthNames.month($0) != nil }
+    return date.count <= 40 && parts.count == 3 && digitCounts.count + nameCount == 3
+      && nameCount < 2
+      && (digitCounts.contains(4) || digitCounts.last == 2 || digitCounts.first == 2)
+  }
+
+  /// Returns the day of a well-formed date, if no order is needed to read it.
+  static func onlyDay(_ date: [UInt8]) -> Day? {
     // A short year may also come first, unless points or a month's name show the order.
-    let hasYear = numbers.contains(4) || numbers.last == 2 && (names == 1 || date.contains(0x2e))
-    let isWhole =
-      parts.count == 3
-      ? numbers.count + names == 3 && names < 2 && hasYear : numbers == [8] && parts.count == 1
-    let meant = Set(isWhole ? days(date) : []).sorted()
-    guard let first = meant.first, (0...Day.last.number).contains(first) else {
-      throw FileFault(
-        "the date \(text.shown) is invalid, before 1970, or has an ambiguous year: write "
-          + "it like 2026-11-30."
-      )
+    let digitCounts: [Int] = date.split { !$0.isDigit }.map(\.count)
+    guard
+      digitCounts.contains(4) || digitCounts == [8]
+        || digitCounts.last == 2 && date.contains(where: { $0 == 0x2e || $0 >= 0x41 })
+    else { return nil }
+    let meant: Set<Int> = Set(days(date))
+    guard meant.count == 1, let day = meant.first, (0...Day.last.number).contains(day) else {
+      return nil
     }
-    guard meant.count == 1 else {
-      throw FileFault(
-        "the date \(text.shown) is ambiguous: write it as \(Day(first)) or as \(Day(meant[1])).")
-    }
-    return Day(first)
+    return Day(day)
+  }
+
+  private static func parts(of text: [UInt8]) -> [String] {
+    text.prefix(40).split { "-./, ".utf8.contains($0) }.map { Vocabulary.key(Array($0)) }
+      .filter { $0 != "de" }
   }
 
   /// Splits a date without separators, such as 20251003 or 03oct25. A date of digits only needs a
@@ -108,7 +106,9 @@ enum WrittenDate {
     let digits: Substring = text.prefix(while: \.isNumber)
     let month: Substring = text.dropFirst(digits.count).prefix(while: \.isLetter)
     let year: Substring = text.dropFirst(digits.count + month.count)
-    if (1...4).contains(digits.count), isMonth(String(month)), year.first?.isNumber == true {
+    if (1...4).contains(digits.count), MonthNames.month(String(month)) != nil,
+      year.first?.isNumber == true
+    {
       return [digits, month, year].map(String.init)
     }
     guard digits.count == 8 || digits.count == 6 && order != nil else { return nil }
@@ -122,20 +122,20 @@ enum WrittenDate {
 
   /// Returns the days since 1970 that the beginning of a text may mean.
   private static func days(_ text: [UInt8], _ order: DateOrder? = nil) -> [Int] {
-    var parts = text.prefix(40).split { "-./, ".utf8.contains($0) }.prefix(3).map {
-      Array($0).text.lowercased()
-    }
+    var parts: [String] = Array(parts(of: text).prefix(3))
     if let first = parts.first, let joined = Self.parts(ofJoined: first, order) { parts = joined }
     guard parts.count == 3 else { return [] }
-    let named = parts.firstIndex { months.contains($0.prefix(3)) }
+    let named = parts.firstIndex { MonthNames.month($0) != nil }
     let numbers = parts.compactMap { part in
-      months.firstIndex(of: part.prefix(3)).map { $0 + 1 }
+      MonthNames.month(part)
         ?? UInt16(part.prefix(while: \.isNumber)).map(Int.init)
     }
     guard numbers.count == 3 else { return [] }
     // The places of the year, the month and the day.
     var orders = text.contains(0x2e) && named == nil ? [[2, 1, 0]] : [[2, 1, 0], [2, 0, 1]]
-    if let order, named == nil { orders = [order.places] }
+    if let order, named == nil || order == .ymd && named == 1 && parts[2].count <= 2 {
+      orders = [order.places]
+    }
     if parts[0].count == 4, named != 0 { orders = [[0, 1, 2]] }
     return orders.filter { named ?? $0[1] == $0[1] }.compactMap { order in
       let year = numbers[order[0]]

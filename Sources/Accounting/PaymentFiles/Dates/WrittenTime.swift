@@ -10,8 +10,9 @@ enum WrittenTime: Equatable {
   /// ambiguous.
   case unknown
 
-  /// Reads a text such as ` 23:30:00.5+00`, `T23:30Z` or ` 11:30 PM UTC-5`.
-  init(_ written: ArraySlice<UInt8>) {
+  /// Reads a text such as ` 23:30:00.5+00`, `T23:30Z` or ` 11:30 PM UTC-5`. `offset` applies
+  /// to a time without a zone.
+  init(_ written: ArraySlice<UInt8>, offset usual: Int? = nil) {
     var text: ArraySlice<UInt8> = written.drop { !$0.isDigit }
     var clock: [Int] = Self.removeNumbers(&text)
     if text.first.map(".,".utf8.contains) == true { text = text.dropFirst().drop(while: \.isDigit) }
@@ -19,20 +20,24 @@ enum WrittenTime: Equatable {
     if isAfternoon || Self.remove("am", from: &text), !clock.isEmpty {
       clock[0] = clock[0] % 12 + (isAfternoon ? 12 : 0)
     }
-    guard !text.allSatisfy(\.isBlank) else {
+    let hasZone: Bool = !text.allSatisfy(\.isBlank)
+    guard hasZone || usual != nil && !clock.isEmpty else {
       self = clock.first == 24 ? .endOfDay : .local
       return
     }
     // A leap second belongs to the day that it ends.
     if clock.count == 3, clock[2] == 60 { clock[2] = 59 }
-    guard clock.count >= 2, let second = Self.seconds(clock), let offset = Self.offset(text) else {
+    guard clock.count >= 2, let second = Self.seconds(clock),
+      let offset = hasZone ? Self.offset(text) : usual
+    else {
       self = .unknown
       return
     }
     self = .utc(second: second - offset)
   }
 
-  private static func offset(_ written: ArraySlice<UInt8>) -> Int? {
+  /// Returns the seconds by which a zone such as `+01:00` or `UTC-5` is ahead of UTC.
+  static func offset(_ written: ArraySlice<UInt8>) -> Int? {
     var text: ArraySlice<UInt8> = written
     let isNamed: Bool = ["utc", "gmt", "z"].contains { remove($0, from: &text) }
     if isNamed, text.allSatisfy(\.isBlank) || text.first == UInt8(ascii: "[") { return 0 }
