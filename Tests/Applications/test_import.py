@@ -17,6 +17,7 @@ import pytest
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, operate, payment, run, size
 
 HEADER = "transaction_id,sender,receiver,amount,currency,date\n"
+JOURNAL = "transaction_id,account,debit,credit,currency,date\n"
 
 
 def cli(cluster, *words, status=0, **options):
@@ -290,8 +291,38 @@ def seeded_history(count, seed):
     return rows, ends
 
 
-def test_a_seeded_history_survives_kills_of_the_command_and_of_nodes(start, tmp_path):
-    cluster, count = strict(start, 3), size(200_000, 12_000)
+def as_journal(rows):
+    """Four lines for each payment, which also move one franc."""
+    for name, sender, receiver, amount, _, time in (row.split(",") for row in rows):
+        yield f"{name},{receiver},,{amount},EUR,{time}"
+        yield f"{name},bank,1,,CHF,{time}"
+        yield f"{name},{sender},{amount},,EUR,{time}"
+        yield f"{name},shop,,1,CHF,{time}"
+
+
+def test_each_entry_of_a_journal_is_checked_and_booked_as_a_whole(start, tmp_path):
+    cluster = strict(start)
+    wide = ["w,bank,64,,EUR,2022-01-03", *(f"w,c/{n},,1,EUR,2022-01-03" for n in range(64))]
+    split = [f"s/1,{line},EUR,2022-01-04" for line in ("c/0,3,", "shop,,2", "tax,,1")]
+    odd = ["o,bank,5,,EUR,2022-01-05", "o,shop,,4,EUR,2022-01-05"]
+    words = "import", history(tmp_path, *wide, *split, *odd, header=JOURNAL), "--journal"
+    assert findings(report(cluster, *words, "--open-accounts", status=1)) == {
+        ("insufficient_funds", "c/0"): [67],
+        ("entry_unbalanced", None): [70],
+    }
+    assert len(logged(cluster)) == 2
+    history(tmp_path, *wide, *split, header=JOURNAL)
+    assert "Booked 2 entries." in cli(cluster, *words, "--open-accounts", "--force")
+    assert [balance(cluster, name) for name in ("c%2F0", "c%2F63", "tax")] == ["-2.00", "1.00", "1.00"]
+    group = cluster.http().get("/v1/operations/w").json()
+    assert (group["type"], group["value_date"]) == ("group", "2022-01-03")
+    assert report(cluster, *words)["made_before"] == 2
+
+
+@pytest.mark.parametrize("is_journal", [False, True], ids=["payments", "journal"])
+def test_a_seeded_history_survives_kills_of_the_command_and_of_nodes(start, tmp_path, is_journal):
+    cluster, count = strict(start, 3), size(250_000, 12_000)
+    operate(cluster.http(), [opened("bank", floor="unlimited", currency="CHF")])
     cli(cluster, "policy", "set", "books.zone", "Europe/Berlin")
     rows, ends = seeded_history(count, 1)
     stated = [
@@ -301,6 +332,9 @@ def test_a_seeded_history_survives_kills_of_the_command_and_of_nodes(start, tmp_
     ]
     (tmp_path / "ends.csv").write_text("date,account,currency,balance\n" + "".join(stated))
     words = history(tmp_path, *rows), "--open-accounts", "--balances", tmp_path / "ends.csv"
+    if is_journal:
+        history(tmp_path, *as_journal(rows), header=JOURNAL)
+        words += ("--journal",)
     for n in range(3):
         process, watched = importing(cluster, *words), f"/v1/operations/old-{n * count // 4}"
         eventually(lambda: process.poll() is not None or cluster.ask(watched, n).is_success, 300)  # noqa: B023
@@ -317,7 +351,10 @@ def test_a_seeded_history_survives_kills_of_the_command_and_of_nodes(start, tmp_
     assert f"agree with the ledger: all {len(stated):,}" in cli(cluster, "import", *words)
     for end, balances in ends.items():
         found = cluster.http(2).get(f"/v1/trial-balance?through={end}").json()["rows"]
-        assert {row["name"]: Decimal(row["closing"]) * 100 for row in found} == dict(balances)
+        euros = [row for row in found if row["currency"] == "EUR"]
+        assert {row["name"]: Decimal(row["closing"]) * 100 for row in euros} == dict(balances)
+    francs = cluster.http().get("/v1/accounts/bank?currency=CHF").json()["balance"]
+    assert Decimal(francs) == -count * is_journal
 
 
 @pytest.mark.parametrize("source", [0, 1], ids=["postgresql", "hledger"])
@@ -341,5 +378,5 @@ def test_the_exports_of_the_guide_are_imported(start, database, tmp_path, source
     run("bash", "-ec", re.findall("```sh\n(.*?)```", page, re.DOTALL)[0], cwd=tmp_path,
         env=ENVIRONMENT | {"OLD": database.url})  # fmt: skip
     words = tmp_path / "history.csv", "--balances", tmp_path / "balances.csv"
-    found = report(start(1), "import", *words)
-    assert found["made"] == 1500 * (1 + 2 * source) and found["balances"]["stated"] >= 350
+    found = report(start(1), "import", *words, "--ids=old" if source else "--yes")
+    assert found["made"] == 1500 and found["balances"]["stated"] >= 350

@@ -105,6 +105,19 @@ import Testing
     }
   }
 
+  @Test func `a negative amount reverses its row only with an option`() throws {
+    let text = header + "t,a,b,-5.00,EUR,\nu,a,b,(1),EUR,\nv,a,b,2,EUR,\n"
+    #expect(try file(text).survey.firstRefused[0].reason.contains("--signed"))
+    #expect(
+      try read(text) { $0.isSigned = true } == [
+        "t b>a 5.00 EUR ", "u b>a 1.00 EUR ", "v a>b 2.00 EUR ",
+      ])
+    let table = "receiver,amount,currency\nb,-5,EUR\nc,2,EUR\nSubtotal,-3,EUR\nd,1,EUR\n"
+    #expect(
+      refusal(table) { ($0.isSigned, $0.sender, $0.idPrefix) = (true, "a", "x") }
+        .hasPrefix("line 4: 'Subtotal' gets the sum"))
+  }
+
   @Test func `metadata comes from columns and from objects`() throws {
     let json = #"{"transaction_id":"a","sender":"b","receiver":"c","amount":1,"#
     for text in [

@@ -15,14 +15,16 @@ struct CellReader {
     dates = DateReader(options)
   }
 
-  var mark: DecimalMark? { options.decimalMark ?? evidence?.mark }
+  var mark: DecimalMark? { options.decimalMark ?? (options.isHledger ? .point : evidence?.mark) }
 
   /// Takes the decimal mark from a row, if it shows one and none is known.
   mutating func learnMark(from row: FileRow) {
-    guard mark == nil, let cell = row[.amount], cell.isText, !cell.bytes.allSatisfy(\.isDigit),
-      let mark = AmountText(cell.bytes)?.mark
-    else { return }
-    evidence = (mark, row.line, cell.bytes)
+    for case let cell? in [row.amount, row.debit, row.credit] {
+      guard mark == nil, cell.isText, !cell.bytes.allSatisfy(\.isDigit),
+        let mark = AmountText(cell.bytes)?.mark
+      else { continue }
+      evidence = (mark, row.line, cell.bytes)
+    }
   }
 
   mutating func learnDateOrder(from row: FileRow) {
@@ -35,6 +37,8 @@ struct CellReader {
     var row = consume written
     let (line, isExported) = (row.line, row.isExported)
     var kept: [UInt8]?
+    if options.isHledger { try HledgerExport.translate(&row, options) }
+    if options.isJournal { replaceSymbol(in: &row.currency) }
     do throws(FileFault) {
       try text(&row.id, isExported, &kept)
       try text(&row.sender, isExported, &kept)
@@ -57,6 +61,14 @@ struct CellReader {
       }
       if row.amount.map({ AmountText.isPlain($0.bytes, mark: mark) }) != true {
         row.amount = try amount(row.amount, in: row.code)
+      }
+      if options.isJournal {
+        row.debit = try side(row.debit, in: row.code)
+        row.credit = try side(row.credit, in: row.code)
+      } else if options.isSigned, row.amount?.bytes.first == UInt8(ascii: "-") {
+        row.amount?.bytes.removeFirst()
+        row.sender = exchange(&row.receiver, with: row.sender)
+        row.isReversed = true
       }
     } catch {
       var fault = FileFault(line: line, error.message)
@@ -155,6 +167,26 @@ struct CellReader {
     }
     guard cell.isText else { return cell }
     return Cell(bytes: cell.trimmed.map { (0x61...0x7a).contains($0) ? $0 - 0x20 : $0 })
+  }
+
+  /// Journals often have a symbol instead of a code. A symbol of `--currency` counts as a blank.
+  private func replaceSymbol(in cell: inout Cell?) {
+    guard let symbol = cell?.trimmed, symbol.contains(where: { $0 == 0x24 || $0 >= 0x80 }) else {
+      return
+    }
+    if let code = options.currency, CurrencySymbols.isSymbol(symbol.text, of: code) {
+      cell?.bytes = []
+    } else if let code = CurrencySymbols.onlyCurrency(of: symbol.text) {
+      cell?.bytes = Array(code.utf8)
+    }
+  }
+
+  /// Reads a debit or a credit. Spreadsheets write a dash for none.
+  private func side(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
+    guard let text = cell?.trimmed, text.count > 3 || !["-", "–", "—"].contains(text.text) else {
+      return nil
+    }
+    return AmountText.isPlain(cell?.bytes ?? [], mark: mark) ? cell : try amount(cell, in: code)
   }
 
   private func amount(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {

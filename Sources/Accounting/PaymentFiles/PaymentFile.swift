@@ -1,4 +1,4 @@
-package import LedgerRecords
+import LedgerRecords
 package import SegmentLog
 
 /// Reads the payments of a file: CSV, JSON or pain.001, as people and their programs save them.
@@ -7,7 +7,7 @@ package import SegmentLog
 /// nothing. A pipe is read as it comes: the same holds for each part of it.
 package struct PaymentFile {
   /// The fields of `POST /payment`, in the order of the columns of an export.
-  package static let fields: [PaymentField] = [
+  package static let fields: [FileField] = [
     .transactionID, .sender, .receiver, .amount, .currency, .reference,
   ]
   /// The names of these columns.
@@ -20,12 +20,16 @@ package struct PaymentFile {
   package static let addedColumns = ["timestamp", "sequence", "processed_by"]
 
   private let input: FileInput
+  /// The options without those that follow from the header.
+  private let given: ReadingOptions
   /// The source of the file's rows, or nil if it has none.
   private var rows: (any RowSource)?
   private var cells: CellReader
   private var surveyor: Surveyor
   /// The remarks about the whole file, once it has been read.
   private var fileRemarks: Remarks?
+  /// The line of a journal that has ended the last entry, and begins the next.
+  private var nextLine: ReadPayment?
   /// The number in the last id that was generated from the prefix, without the offset.
   private var lastIDNumber = 0
 
@@ -38,53 +42,64 @@ package struct PaymentFile {
     scratch: @escaping () -> (any LogFile)? = { nil }
   ) throws(FileFault) {
     self.input = input
-    cells = CellReader(options)
-    surveyor = Surveyor(options, heldCountMax: heldCountMax, scratch: input.isPipe ? nil : scratch)
-    try rewind()
-    if (rows as? CSVRows)?.isProposal == true, !hasDates {
-      cells.options.dateColumn = Self.dateField
-    }
+    rows = try Self.rows(of: input, options)
+    let all: ReadingOptions = (rows as? CSVRows)?.options ?? options
+    precondition(!all.isJournal || all.isHistory && !input.isPipe, "only an import reads journals")
+    given = options
+    cells = CellReader(all)
+    surveyor = Surveyor(all, heldCountMax: heldCountMax, scratch: input.isPipe ? nil : scratch)
     guard !input.isPipe else { return }
     while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
     let fresh: Surveyor = surveyor
-    do { try forEachRow { file, row throws(FileFault) in _ = try file.surveyed(row) } } catch {
+    do { try surveyAll() } catch {
       // Few files need their other rows to show the order of day and month.
       guard cells.dates.lacksProof else { throw error }
-      try forEachRow { file, row in file.cells.learnDateOrder(from: row) }
+      try rewind()
+      while let row = try rows?.next() { cells.learnDateOrder(from: row) }
       surveyor = fresh
-      try forEachRow { file, row throws(FileFault) in _ = try file.surveyed(row) }
+      try surveyAll()
     }
     try surveyor.finish()
     fileRemarks = rows?.remarks
     try rewind()
   }
 
-  private mutating func forEachRow(_ body: (inout PaymentFile, FileRow) throws(FileFault) -> Void)
-    throws(FileFault)
-  {
+  private mutating func surveyAll() throws(FileFault) {
     try rewind()
-    while let row = try rows?.next() { try body(&self, row) }
+    guard cells.options.isJournal else {
+      while let row = try rows?.next() { _ = try surveyed(row) }
+      return
+    }
+    while let entry = try nextEntry(isSurveyed: true) {
+      try surveyor.take(entry: entry.payment(), id: entry.id, line: entry.line)
+    }
   }
 
   /// Returns to the first payment of a file. A pipe cannot.
   package mutating func rewind() throws(FileFault) {
-    var text = try TextSource(input, encoding: cells.options.encoding)
-    let signs = try text.firstSigns(2).text.utf8
-    let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
-    if signs.first == UInt8(ascii: "<") {
-      guard cells.options.dateColumn == nil || cells.options.datesTransfers else {
-        throw FileFault(
-          "a pain.001 has no column of value dates: omit that --column."
-            + (cells.options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
-      }
-      guard cells.options.selections.isEmpty else {
-        throw FileFault("a pain.001 has no columns: omit --only.")
-      }
-      rows = try CreditTransferRows(text, cells.options, isPipe: input.isPipe)
-    } else {
-      rows = isJSON ? JSONRows(text, cells.options) : try CSVRows(text, cells.options)
-    }
+    rows = try Self.rows(of: input, given)
     lastIDNumber = 0
+    nextLine = nil
+  }
+
+  private static func rows(of input: FileInput, _ options: ReadingOptions) throws(FileFault)
+    -> (any RowSource)?
+  {
+    var text = try TextSource(input, encoding: options.encoding)
+    let signs = try text.firstSigns(2).text.utf8
+    guard signs.first == UInt8(ascii: "<") else {
+      let isJSON = ["{", "[{", "[]"].contains { signs.starts(with: $0.utf8) }
+      return isJSON ? JSONRows(text, options) : try CSVRows(text, options)
+    }
+    guard options.dateColumn == nil || options.datesTransfers else {
+      throw FileFault(
+        "a pain.001 has no column of value dates: omit that --column."
+          + (options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
+    }
+    guard options.selections.isEmpty, !options.isJournal, !options.isSigned else {
+      throw FileFault("--only, --journal and --signed do not apply to a pain.001.")
+    }
+    return try CreditTransferRows(text, options, isPipe: input.isPipe)
   }
 
   /// A summary of what has been read: the whole file, or the parts of a pipe so far.
@@ -92,7 +107,7 @@ package struct PaymentFile {
     var survey = surveyor.survey
     let fileRemarks = fileRemarks ?? rows?.remarks ?? Remarks()
     (survey.warnings, survey.skipped) = (
-      fileRemarks.warnings + survey.warnings, fileRemarks.skipped
+      fileRemarks.warnings + survey.warnings, fileRemarks.skipped + survey.skipped
     )
     if survey.rowCount == 0 { survey.warnings.append("the file has no payment.") }
     return survey
@@ -111,7 +126,9 @@ package struct PaymentFile {
   package var dialect: String {
     guard let rows else { return "an empty file" }
     let reason = cells.evidence.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
-    return "\(rows.text.encoding), \(rows.dialect)"
+    let kind: String =
+      cells.options.isHledger ? "hledger's journal, " : cells.options.isJournal ? "a journal, " : ""
+    return "\(kind)\(rows.text.encoding), \(rows.dialect)"
       + (cells.mark.map { ", decimal \($0)\(reason)" } ?? "")
       + (cells.dates.order.map { ", dates in the order \($0.rawValue)" } ?? "")
   }
@@ -124,6 +141,7 @@ package struct PaymentFile {
   package mutating func next(
     countMax: Int, byteCountMax: Int = .max
   ) throws(FileFault) -> [ReadPayment] {
+    if cells.options.isJournal { return try nextEntries(countMax, byteCountMax: byteCountMax) }
     var payments: [ReadPayment] = []
     var isAtEnd: Bool = false
     while payments.isEmpty, !isAtEnd {
@@ -184,5 +202,63 @@ package struct PaymentFile {
     payment.idNumber = number
     payment.row.id = Cell(bytes: Array("\(prefix)-\(number)".utf8))
     return payment
+  }
+}
+
+// MARK: - Journals
+
+extension PaymentFile {
+  private mutating func nextEntries(_ countMax: Int, byteCountMax: Int) throws(FileFault)
+    -> [ReadPayment]
+  {
+    var payments: [ReadPayment] = []
+    var byteCount: Int = 0
+    while payments.count < countMax, byteCount < byteCountMax,
+      let entry = try nextEntry(isSurveyed: false)
+    {
+      guard let payment = entry.payment() else { continue }
+      byteCount += payment.byteCount
+      payments.append(payment)
+    }
+    return payments
+  }
+
+  /// Reads the adjacent lines that have the same id.
+  private mutating func nextEntry(isSurveyed: Bool) throws(FileFault) -> JournalEntry? {
+    if nextLine == nil { nextLine = try journalLine(isSurveyed: isSurveyed) }
+    guard let first = nextLine.take() else { return nil }
+    var entry = JournalEntry(first)
+    try entry.add(first)
+    while let line = try journalLine(isSurveyed: isSurveyed) {
+      guard line.id == entry.id else {
+        nextLine = line
+        break
+      }
+      try entry.add(line)
+    }
+    return entry
+  }
+
+  /// Returns the next line that is not left out, with the whole id of its entry.
+  private mutating func journalLine(isSurveyed: Bool) throws(FileFault) -> ReadPayment? {
+    while let row = try rows?.next() {
+      guard !row.isLeftOut else {
+        if isSurveyed { surveyor.leaveOut(row) }
+        continue
+      }
+      var line: ReadPayment = try cells.payment(row)
+      guard line.row.id != nil else {
+        throw FileFault(
+          line: line.line,
+          "the line has no transaction_id. Give it that of its entry, or remove it if it is a total."
+        )
+      }
+      if let prefix = cells.options.idPrefix {
+        line.row.id?.bytes.insert(contentsOf: "\(prefix)-".utf8, at: 0)
+      }
+      if isSurveyed { try surveyor.take(line: line) }
+      return line
+    }
+    return nil
   }
 }

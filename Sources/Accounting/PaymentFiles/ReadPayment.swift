@@ -9,6 +9,34 @@ package struct ReadPayment: Sendable {
   /// The ledger's currencies, from ``ReadingOptions``.
   var currencies = CurrencyList()
 
+  /// For an entry of a journal: its legs, of which ``row`` has the first, or why it has none.
+  var entry: Result<[JournalLeg], RowProblem>?
+
+  /// Whether the payment is an entry of a journal.
+  package var isEntry: Bool { entry != nil }
+
+  /// The payment itself, or a payment for each leg of an entry.
+  package var legs: [ReadPayment] {
+    guard let legs = groupLegs else { return [self] }
+    return legs.map { leg in
+      var payment: ReadPayment = self
+      payment.entry = .success([leg])
+      payment.row.take(leg)
+      return payment
+    }
+  }
+
+  private var groupLegs: [JournalLeg]? {
+    if case .success(let legs) = entry, legs.count > 1 { legs } else { nil }
+  }
+
+  /// About the length of the request.
+  var byteCount: Int {
+    (groupLegs ?? []).reduce(row.byteCount) {
+      $0 + $1.sender.name.count + $1.receiver.name.count + 128
+    }
+  }
+
   /// Whether the payment's ``operation(hasMetadata:)`` ignores the limits of its accounts.
   package var isForced: Bool = false
 
@@ -16,7 +44,7 @@ package struct ReadPayment: Sendable {
   package var line: Int { row.line }
 
   /// Returns the text of a field, or empty if it is absent.
-  package subscript(field: PaymentField) -> String { row[field]?.bytes.text ?? "" }
+  package subscript(field: FileField) -> String { row[field]?.bytes.text ?? "" }
 
   /// The payment's id, or empty if it has none.
   package var id: [UInt8] { row.id?.bytes ?? [] }
@@ -53,8 +81,20 @@ package struct ReadPayment: Sendable {
   /// the payment's metadata or that of its ``transfer``.
   package func operation(hasMetadata: Bool) -> [UInt8] {
     request { json in
-      json.member("type", "payment")
-      if isForced { json.member("force", true) }
+      if groupLegs == nil {
+        writeType(to: &json)
+      } else {
+        json.member("type", "group")
+        json.key("operations")
+        json.beginArray()
+        for leg in legs {
+          json.beginObject()
+          leg.writeMovement(to: &json)
+          writeType(to: &json)
+          json.endObject()
+        }
+        json.endArray()
+      }
       guard hasMetadata, transfer != nil || !row.metadata.isEmpty else { return }
       json.key("metadata")
       json.beginObject()
@@ -79,23 +119,27 @@ package struct ReadPayment: Sendable {
   private func request(_ more: (inout JSONWriter) -> Void) -> [UInt8] {
     var json = JSONWriter(capacity: 256)
     json.beginObject()
-    func add(_ key: StaticString, _ cell: Cell?) {
-      guard let cell else { return }
-      json.key(key)
-      if cell.isText { json.string(utf8: cell.bytes) } else { json.verbatim(cell.bytes) }
-    }
-    add("transaction_id", row.id)
-    add("sender", row.sender)
-    add("receiver", row.receiver)
-    add("amount", row.amount)
-    add("currency", row.currency)
-    add("reference", row.reference)
+    json.add("transaction_id", row.id)
+    if groupLegs == nil { writeMovement(to: &json) }
+    json.add("reference", row.reference)
     if let date = row.date {
-      add("value_date", date.isBlank ? Cell(bytes: Array("null".utf8), kind: .other) : date)
+      json.add("value_date", date.isBlank ? Cell(bytes: Array("null".utf8), kind: .other) : date)
     }
     more(&json)
     json.endObject()
     return json.bytes
+  }
+
+  private func writeMovement(to json: inout JSONWriter) {
+    json.add("sender", row.sender)
+    json.add("receiver", row.receiver)
+    json.add("amount", row.amount)
+    json.add("currency", row.currency)
+  }
+
+  private func writeType(to json: inout JSONWriter) {
+    json.member("type", "payment")
+    if isForced { json.member("force", true) }
   }
 
   /// The request ``body``, with the additional fields that the payment's JSON object had.
@@ -110,6 +154,16 @@ package struct ReadPayment: Sendable {
   package var csv: String {
     PaymentFile.fields.map { Escaping.csv([self[$0]], guardsFormulas: $0 != .amount) }
       .joined(separator: ",") + (row.date.map { "," + $0.bytes.text } ?? "")
+  }
+
+  /// Returns the ``draft()`` of each leg.
+  package func drafts() throws(RowProblem) -> [PaymentDraft] {
+    if case .failure(let problem) = entry { throw problem }
+    return try legs.map { leg throws(RowProblem) in
+      do throws(PaymentProblem) { return try leg.draft() } catch {
+        throw RowProblem(error, of: leg.row)
+      }
+    }
   }
 
   /// Returns the payment as a node would record it. Throws if every node refuses it, whatever its
@@ -130,5 +184,13 @@ package struct ReadPayment: Sendable {
     return try PaymentDraft(validating: request, rules: rules) {
       TransactionID(high: 0, low: 0)
     }
+  }
+}
+
+extension JSONWriter {
+  fileprivate mutating func add(_ name: StaticString, _ cell: Cell?) {
+    guard let cell else { return }
+    key(name)
+    if cell.isText { string(utf8: cell.bytes) } else { verbatim(cell.bytes) }
   }
 }

@@ -9,7 +9,7 @@ package struct ReadingOptions: Sendable {
   /// The order of day, month and year; nil: the file must show it.
   package var dateOrder: DateOrder?
   /// The column or key that has a field: its name, or in CSV its number, from 1.
-  package var columns: [PaymentField: String] = [:]
+  package var columns: [FileField: String] = [:]
   /// The column or key with the value date, which is only read if this is set.
   package var dateColumn: String?
   /// Names or numbers of columns and keys that are not read.
@@ -45,6 +45,16 @@ package struct ReadingOptions: Sendable {
   package var isHistory: Bool = false
   /// The zone to which the times of a history are converted, or nil if this host does not know it.
   package var zone: BookZone?
+
+  /// Whether a negative amount reverses the direction of its row.
+  package var isSigned: Bool = false
+  /// Whether the rows of a history are the lines of a journal, each with one account.
+  package var isJournal: Bool = false
+  /// Whether the journal is an ``HledgerExport``.
+  var isHledger: Bool = false
+
+  /// The fields that a row can have.
+  var fields: [FileField] { FileField.all(inJournal: isJournal) }
 
   /// Whether the payments of a pain.001 are booked on their execution dates.
   var datesTransfers: Bool { isHistory && dateColumn?.lowercased() == "reqdexctndt" }

@@ -21,6 +21,34 @@ enum PaymentFileFuzzing {
       }
       checkCopy(payments, isJSON: file.isJSON)
     }
+    readAsHistory(bytes)
+  }
+
+  /// Reads the bytes as `syncpay import` does, with and without `--journal`.
+  private static func readAsHistory(_ bytes: [UInt8]) {
+    var signed = ReadingOptions()
+    signed.isHistory = true
+    signed.zone = .utc
+    signed.idPrefix = "old"
+    var journal: ReadingOptions = signed
+    journal.isJournal = true
+    signed.isSigned = true
+    var selected: ReadingOptions = signed
+    selected.selections = RowSelection.all([("state", "posted")])
+    selected.dateColumn = "6"
+    for options in [signed, journal, selected] {
+      guard var file = try? PaymentFile(FileInput(bytes), options, heldCountMax: 2),
+        let payments = try? file.next(countMax: .max)
+      else { continue }
+      precondition(payments.count == file.survey.rowCount, "every counted row is returned")
+      precondition(
+        payments.count { (try? $0.drafts()) == nil } == file.survey.refusedCount,
+        "a second reading refuses the same rows")
+      for payment in payments where payment.isEntry && (try? payment.drafts()) != nil {
+        precondition((1...64).contains(payment.legs.count), "an entry fits a group")
+        _ = payment.operation(hasMetadata: true)
+      }
+    }
   }
 
   private static func read(
@@ -66,6 +94,12 @@ enum PaymentFileSeeds {
     "sender, receiver, amount,\ra, \"b\", $5,\r\r\nsender, receiver, amount,\ra, c, (1),\r",
     "\(header),timestamp,sequence,processed_by\n000417,a,\"'=1+2\",1.5E3,JPY,\"x\ny\",1,2,n\n",
     "\(header)\n2.02E+18,a,Jo\u{308}rg,\"1,25,000\",INR,\n12/02/26,a,J\u{f6}rg,.5,,\n",
+    "sender,receiver,amount,currency,state,at (UTC+2)\na,b,-5,EUR,posted,02/03/24 23:30\n"
+      + "a,b,1,EUR,draft,1700000000\nb,a,2,EUR,posted,01/15/24\n",
+    "transaction_id,account,debit,credit,currency,date\nj,a,5.00,,EUR,3. Okt. 2025\n"
+      + "j,b,-,4,EUR,\nj,c,,1,€,\nk,a,1,1,JPY,\n",
+    "txnidx,date,status,description,account,amount,commodity\n1,2022-01-03,*,x,a:b,\"1,5\",EUR\n"
+      + "1,2022-01-03,*,x,c,-1.50,EUR\n",
     "sender,receiver,amount,currency,date\na,DE89370400440532013000,5,EUR,02 Jan 26\n",
     "oda@example.org,\"100,45\",note\nivo,1.250,note\nTotal,\"1.350,45\",\n",
     #"{"transactionId":417,"sender":"a","receiver":"b","amount":1.250,"reference":null,"x":[{}]}"#,

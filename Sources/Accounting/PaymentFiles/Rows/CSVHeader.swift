@@ -14,19 +14,23 @@ struct CSVHeader {
   let line: Int?
   /// Whether a space follows each separator.
   let isPadded: Bool
-  /// Whether `syncpay reconcile` has written the file.
-  let isProposal: Bool
+  /// The user's options, with those that follow from the header.
+  let options: ReadingOptions
 
   init(_ text: [UInt8], line: Int?, separator: UInt8, _ given: ReadingOptions) {
     var (cells, options) = (CSVRecord(text, separator: separator).cells, given)
     let names = cells.prefix(1000).map { PaymentField.simpleName($0.trimmed.text) }
-    isProposal = [PaymentFile.dateField, PaymentFile.proposalColumn].allSatisfy {
+    // `syncpay reconcile` writes such files.
+    let isProposal: Bool = [PaymentFile.dateField, PaymentFile.proposalColumn].allSatisfy {
       names.contains(PaymentField.simpleName($0))
     }
     if isProposal {
       options.dateColumn = options.dateColumn ?? PaymentFile.dateField
       options.ignoredColumns.append(PaymentFile.proposalColumn)
     }
+    let titles: [String] = cells.prefix(1000).map(\.trimmed.text)
+    options = HledgerExport.options(titles: titles, options) ?? options
+    self.options = options
     // The first row may lack optional cells.
     let named: [String] =
       options.columns.values + [options.dateColumn ?? ""] + options.selections.map(\.column)
@@ -40,7 +44,7 @@ struct CSVHeader {
     isPadded = line != nil && cells.dropFirst().allSatisfy { $0.bytes.first == 0x20 }
   }
 
-  func position(of field: PaymentField) -> Int? { columns.firstIndex { $0.fields.contains(field) } }
+  func position(of field: FileField) -> Int? { columns.firstIndex { $0.fields.contains(field) } }
 
   /// Returns how many cells are the name of a known field.
   private static func namedCount(
@@ -48,7 +52,9 @@ struct CSVHeader {
   ) -> Int {
     CSVRecord(text, separator: separator).cells.prefix(1000).count {
       let name = $0.trimmed.text
-      return PaymentField(loosely: name) != nil || !ColumnName(name, options).fields.isEmpty
+      return FileField(loosely: name, inJournal: options.isJournal) != nil
+        || options.isHistory && HledgerExport.isOwnTitle(name)
+        || !ColumnName(name, options).fields.isEmpty
     }
   }
 
@@ -103,18 +109,19 @@ struct CSVHeader {
       return (header, header.line == nil ? (line, text) : nil)
     }
     guard let first = titles.first else { return nil }
+    let example: String = options.isJournal ? "account" : "receiver"
     throw FileFault(
       line: first.line,
       "\(first.text.shown) does not name the columns, nor does a line below it. The "
         + "expected columns are "
-        + PaymentFile.columns.joined(separator: ", ")
-        + ". Map other names like --column receiver=Payee, or use numbers like --column "
-        + "receiver=1 if there is no header.")
+        + options.fields.map(\.rawValue).joined(separator: ", ")
+        + ". Map other names like --column \(example)=Payee, or use numbers like --column "
+        + "\(example)=1 if there is no header.")
   }
 
   /// Returns the number of cells that a row without a header must have.
   static func requiredCount(_ options: ReadingOptions) -> Int {
-    let numbers = [.sender, .receiver, .amount].compactMap {
+    let numbers = [.sender, .receiver, .account, .amount, .debit, .credit].compactMap {
       options.columns[$0].flatMap { Int($0) }
     }
     return max(numbers.max() ?? 0, 2)
@@ -125,10 +132,13 @@ struct CSVHeader {
   private static func columnsByNumber(
     by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
   ) -> CSVHeader? {
-    guard let amount = options.columns[.amount].flatMap({ Int($0) }), amount > 0 else { return nil }
+    let amounts: [Int] = [.amount, .debit, .credit].compactMap {
+      options.columns[$0].flatMap { Int($0) }
+    }
+    guard let amount = amounts.min(), amount > 0 else { return nil }
     let all = separators.map { (separator: $0, cells: CSVRecord(text, separator: $0).cells) }
-    if let row = all.first(where: {
-      $0.cells.count >= requiredCount(options) && isAmount($0.cells[amount - 1])
+    if let row = all.first(where: { row in
+      row.cells.count >= requiredCount(options) && amounts.contains { isAmount(row.cells[$0 - 1]) }
     }) {
       return CSVHeader(text, line: nil, separator: row.separator, options)
     }
@@ -164,11 +174,36 @@ struct CSVHeader {
     cell.bytes.count { (0x61...0x7a).contains($0 | 0x20) } <= 3 && AmountText(cell.bytes) != nil
   }
 
+  /// Throws unless a journal has its amounts in one form, and its entries can get ids.
+  private func checkJournal(line: Int) throws(FileFault) {
+    guard !options.isHledger || options.idPrefix != nil else {
+      throw FileFault(
+        "hledger numbers its transactions from 1. Pass --ids NAME as a prefix for them.")
+    }
+    guard options.sender == nil, options.columns.keys.allSatisfy(options.fields.contains) else {
+      throw FileFault("a journal has no sender or receiver: omit --from and such a --column.")
+    }
+    let found: [FileField] = options.fields.filter { $0.isAmount && position(of: $0) != nil }
+    guard found != [.debit, .credit], found != [.amount] else { return }
+    throw FileFault(
+      line: line,
+      "a journal needs either the columns debit and credit, or one amount that is positive for a "
+        + "debit. "
+        + (found.count == 3
+          ? "Pass --ignore-column amount."
+          : "Name them like --column debit=NAME, or ignore the others."))
+  }
+
   /// Throws unless there are columns for the sender, the receiver and the amount, and no unread
   /// column could change a payment.
-  func check(_ options: ReadingOptions) throws(FileFault) {
+  func check() throws(FileFault) {
     let line = line ?? 1
-    for field in PaymentFile.fields {
+    if options.isJournal { try checkJournal(line: line) }
+    let required: [FileField] =
+      options.isJournal
+      ? [.transactionID, .account]
+      : [.receiver, .amount] + (options.sender == nil ? [.sender] : [])
+    for field in options.fields {
       let name = field.rawValue
       let count = columns.count { $0.fields.contains(field) }
       guard count < 2 else {
@@ -179,12 +214,14 @@ struct CSVHeader {
       if let given = options.columns[field] {
         throw FileFault(line: line, "none of the columns is '\(given)', which --column names.")
       }
-      guard [.receiver, .amount].contains(field) || (field == .sender && options.sender == nil)
-      else { continue }
+      guard required.contains(field) else { continue }
+      let mayBeJournal: Bool =
+        options.isHistory && !options.isJournal && columns.contains { $0.purpose == .direction }
       throw FileFault(
         line: line,
         "none of the columns is the \(name): name it with --column \(name)=NAME"
-          + (field == .sender ? ", or specify the account with --from." : "."))
+          + (field == .sender ? ", or specify the account with --from." : ".")
+          + (mayBeJournal ? " If each line has one account, pass --journal." : ""))
     }
     if let given = options.dateColumn, columns.count(where: \.isValueDate) != 1 {
       throw FileFault(line: line, "exactly one column must be '\(given)', which --column names.")

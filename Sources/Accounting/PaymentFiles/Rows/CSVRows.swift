@@ -3,18 +3,18 @@ import LedgerRecords
 /// The payments of a CSV file.
 struct CSVRows: RowSource {
   private(set) var text: TextSource
-  private let options: ReadingOptions
   private let header: CSVHeader
   private(set) var remarks = Remarks()
   private var pending: CSVHeader.Text?
-  private let amountPosition: Int
+  /// The positions of the columns with amounts. Invariant: it is not empty.
+  private let amountPositions: [Int]
   /// The number of columns up to the last one that has a name.
   private let namedColumnCount: Int
   private let isExported: Bool
   /// For each column, the first field that is read from it, and separately any further fields of
   /// the same column.
-  private let firstFields: [PaymentField?]
-  private let twins: [(field: PaymentField, first: PaymentField)]
+  private let firstFields: [FileField?]
+  private let twins: [(field: FileField, first: FileField)]
   /// For a file without a header: the smallest number of cells in a row, and the widest row whose
   /// amount may have been split at a comma.
   private var narrowest = Int.max
@@ -24,18 +24,19 @@ struct CSVRows: RowSource {
   private var furtherColumns: [ColumnName] = []
 
   var isJSON: Bool { false }
-  var isProposal: Bool { header.isProposal }
+  var options: ReadingOptions { header.options }
+  private var amountPosition: Int { amountPositions[0] }
 
   /// Reads the header. Returns nil if the file has nothing but empty rows.
   init?(_ source: TextSource, _ options: ReadingOptions) throws(FileFault) {
     var source = source
     guard let found = try CSVHeader.find(in: &source, options, &remarks) else { return nil }
-    try found.header.check(options)
+    try found.header.check()
     let columns = found.header.columns
-    (text, self.options, header, pending) = (source, options, found.header, found.first)
+    (text, header, pending) = (source, found.header, found.first)
     firstFields = columns.map(\.fields.first)
     twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
-    amountPosition = found.header.position(of: .amount) ?? 0
+    amountPositions = columns.indices.filter { columns[$0].fields.contains(where: \.isAmount) }
     let hasDates: Bool = columns.contains(where: \.isValueDate)
     let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
     namedColumnCount = found.header.line == nil ? columns.count : last + 1
@@ -54,7 +55,8 @@ struct CSVRows: RowSource {
         !columns.contains(where: {
           PaymentField.simpleName($0.name) == PaymentField.simpleName(name)
         }),
-        PaymentField(loosely: name).flatMap({ options.columns[$0] }) == nil
+        FileField(loosely: name, inJournal: options.isJournal).flatMap({ options.columns[$0] })
+          == nil
       else { continue }
       remarks.warn("none of the columns is '\(name)', which --ignore-column names.")
     }
@@ -74,8 +76,9 @@ struct CSVRows: RowSource {
       let record = try CSVRecord(&whole, separator: header.separator, line: line, rest: &text)
       let cells = record.cells
       guard !cells.allSatisfy(\.isBlank) else { continue }
-      let hasAmount =
-        cells.count > amountPosition && cells[amountPosition].bytes.contains(where: \.isDigit)
+      let hasAmount: Bool = amountPositions.contains {
+        $0 < cells.count && cells[$0].bytes.contains(where: \.isDigit)
+      }
       if !hasAmount, try isHeader(whole, line: line) {
         remarks.skip(whole, line: line, as: "a repeated header")
         continue
@@ -112,7 +115,7 @@ struct CSVRows: RowSource {
     var fits = cells.count >= namedColumnCount && cells[namedColumnCount...].allSatisfy(\.isBlank)
     if fits, cells.count > header.columns.count, header.separator == DecimalMark.comma.byte {
       // An unquoted amount like `80,50` pushes an empty last cell beyond the last column.
-      fits = cells[amountPosition + 1].bytes.first?.isDigit != true
+      fits = !amountPositions.contains { cells[$0 + 1].bytes.first?.isDigit == true }
     }
     guard fits else { throw countFault(cells, text, line: line) }
   }
@@ -184,7 +187,7 @@ struct CSVRows: RowSource {
       try row.take(cell, of: furtherColumns[place])
     }
     for (field, first) in twins { row[field] = row[first] }
-    try row.take(header.columns[amountPosition].unit)
+    for position in amountPositions { try row.take(header.columns[position].unit) }
     if isExported, let position = header.columns.firstIndex(where: \.isSequence) {
       row.take(sequence: cells[position])
     }

@@ -7,7 +7,7 @@ final class ColumnName: Sendable {
   /// The column's position in a CSV file, from 1.
   let number: Int?
   /// The fields that are read from the column.
-  let fields: [PaymentField]
+  let fields: [FileField]
   /// Whether an option says that the column is not read.
   let isIgnored: Bool
   /// Whether an export adds the column.
@@ -31,6 +31,7 @@ final class ColumnName: Sendable {
   /// The selections that the column's cells must pass.
   let selections: [RowSelection]
   private let isHistory: Bool
+  private let possibleFields: [FileField]
   private let mayChangeEffect: Bool
   /// The local date, if the column has the date on which to pay.
   private let today: String?
@@ -43,7 +44,7 @@ final class ColumnName: Sendable {
     "scheduled", "scheduleddate", "scheduledfor", "ausführungsdatum",
   ]
 
-  private static let otherWords: [PaymentField: [String]] = [
+  private static let otherWords: [FileField: [String]] = [
     .transactionID: ["id", "txid", "txnid", "paymentid", "transaction", "idempotencykey"],
     .sender: ["from", "payer", "debtor"], .receiver: ["to", "payee", "recipient", "creditor"],
     .amount: ["amt"], .currency: ["ccy", "cur", "curr", "währung", "devise", "moneda", "valuta"],
@@ -57,12 +58,12 @@ final class ColumnName: Sendable {
       if let number, Int(given) == number { return true }
       return !simple.isEmpty && PaymentField.simpleName(given) == simple
     }
-    let own = PaymentField(loosely: name)
+    let own = FileField(loosely: name, inJournal: options.isJournal)
     let isNamed = options.ignoredColumns.contains(where: isMeant)
     self.name = name
     self.number = number
     selections = options.selections.filter { isMeant($0.column) }
-    fields = PaymentField.allCases.filter { field in
+    fields = options.fields.filter { field in
       options.columns[field].map(isMeant) ?? (field == own && !isNamed)
     }
     isIgnored = fields.isEmpty && (isNamed || own != nil)
@@ -77,10 +78,13 @@ final class ColumnName: Sendable {
     metadataKey = isMetadata && !key.isEmpty ? key : nil
     isUnread = fields.isEmpty && !isNamed && !isValueDate && metadataKey == nil
     isHistory = options.isHistory
+    // A journal has either one column of amounts or two, so its header is checked for those.
+    possibleFields = options.fields.filter { !options.isJournal || !$0.isAmount }
     purpose = isUnread ? ColumnPurpose(ofName: name) : .unknown
     mayChangeEffect = isUnread && PaymentField.changesEffect(name, HoldOperation.name)
     today = isUnread && Self.dateNames.contains(simple) ? options.today : nil
-    unit = fields.contains(.amount) ? AmountUnit(name, currencies: options.currencies) : nil
+    unit =
+      fields.contains(where: \.isAmount) ? AmountUnit(name, currencies: options.currencies) : nil
     isSequence = isAdded && simple == "sequence"
   }
 
@@ -138,11 +142,11 @@ final class ColumnName: Sendable {
   }
 
   /// The fields whose names resemble the column's.
-  var nearFields: [PaymentField] {
+  var nearFields: [FileField] {
     let simple = PaymentField.simpleName(name)
     guard isUnknown, simple.utf8.count <= 64 else { return [] }
-    return PaymentField.allCases.filter { field in
-      let word = PaymentField.simpleName(field.rawValue)
+    return possibleFields.filter { field in
+      let word = field.simpleName
       return simple.contains(word) || Spelling.distance(simple, word) <= 2
         || Self.otherWords[field, default: []].contains(simple)
     }
@@ -173,7 +177,7 @@ final class ColumnName: Sendable {
   }
 
   /// Returns the error for an unknown column whose name resembles that of a missing field.
-  func fault(near field: PaymentField, line: Int) -> FileFault {
+  func fault(near field: FileField, line: Int) -> FileFault {
     FileFault(
       line: line,
       "there is no \(field.rawValue) column, but an unknown column '\(name)'. Pass "

@@ -20,12 +20,12 @@ package final class CreditTransfer: Sendable {
   /// payment.
   let metadata: [(key: StaticString, value: [UInt8])]
   /// The values that release 1.2.0 read differently.
-  let earlier: [(PaymentField, [UInt8])]
+  let earlier: [(FileField, [UInt8])]
 
   init(
     stem: String, place: Int, isUnnamed: Bool, day: String, otherIDs: [[UInt8]],
     metadata: [(key: StaticString, value: [UInt8])],
-    earlier: [(PaymentField, [UInt8])]
+    earlier: [(FileField, [UInt8])]
   ) {
     (self.stem, self.place, self.isUnnamed, self.day) = (stem, place, isUnnamed, day)
     (self.otherIDs, self.metadata, self.earlier) = (otherIDs, metadata, earlier)

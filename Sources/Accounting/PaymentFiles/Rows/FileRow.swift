@@ -49,7 +49,10 @@ struct FileRow: Sendable {
   var isCurrencyBlank: Bool?
   /// A text whose leading apostrophe was kept, although it may be an export's escape for a formula.
   var keptGuard: [UInt8]?
-  var id, sender, receiver, amount, currency, reference: Cell?
+  /// The account of a journal's line is its `sender`, because a debit is what an account sends.
+  var id, sender, receiver, amount, currency, reference, debit, credit: Cell?
+  /// Whether the amount was negative, so that the sender and the receiver were exchanged.
+  var isReversed: Bool = false
   /// The row's value date; blank if it has none, and nil if the file's dates are not read.
   var date: Cell?
   private var hasDates: (first: Bool, second: Bool) = (false, false)
@@ -65,11 +68,13 @@ struct FileRow: Sendable {
   init(line: Int) { self.line = line }
 
   /// The cell of a field, or nil if the file has no such column or key.
-  subscript(field: PaymentField) -> Cell? {
+  subscript(field: FileField) -> Cell? {
     get {
       switch field {
       case .transactionID: id
-      case .sender: sender
+      case .sender, .account: sender
+      case .debit: debit
+      case .credit: credit
       case .receiver: receiver
       case .amount: amount
       case .currency: currency
@@ -79,7 +84,9 @@ struct FileRow: Sendable {
     set {
       switch field {
       case .transactionID: id = newValue
-      case .sender: sender = newValue
+      case .sender, .account: sender = newValue
+      case .debit: debit = newValue
+      case .credit: credit = newValue
       case .receiver: receiver = newValue
       case .amount: amount = newValue
       case .currency: currency = newValue
@@ -151,7 +158,7 @@ struct FileRow: Sendable {
 /// The warnings and skipped lines to report about a file.
 struct Remarks {
   /// The maximum number of remarks of each kind.
-  private static let countMax = 1000
+  static let countMax = 1000
 
   private(set) var warnings: [String] = []
   private(set) var skipped: [(line: Int, reason: String)] = []

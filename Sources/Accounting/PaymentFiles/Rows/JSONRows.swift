@@ -9,7 +9,7 @@ struct JSONRows: RowSource {
 
   private struct Key {
     let column: ColumnName
-    let nearFields: [PaymentField]
+    let nearFields: [FileField]
     let isExact: Bool
   }
 
@@ -181,12 +181,20 @@ struct JSONRows: RowSource {
       guard let field = key.nearFields.first(where: { row[$0] == nil }) else { continue }
       throw key.column.fault(near: field, line: line)
     }
-    for field in PaymentFile.fields where row[field] == nil && field != .reference {
+    for field in options.fields
+    where row[field] == nil && ![.reference, .debit, .credit].contains(field) {
       guard let name = options.columns[field] else { continue }
       throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
     }
     if row.date == nil, let name = options.dateColumn {
       throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
+    }
+    guard
+      row.amount?.isBlank ?? true || [row.debit, row.credit].allSatisfy({ $0?.isBlank ?? true })
+    else {
+      throw FileFault(
+        line: line,
+        "the line has both an amount and a debit or credit. Pass --ignore-column amount.")
     }
     guard row[.amount] != nil || row[.sender] != nil || row[.receiver] != nil else {
       throw FileFault(

@@ -10,6 +10,8 @@ package struct FileSurvey: Sendable {
     package var minorUnits: Int128 = 0
   }
 
+  /// Whether the file is a journal. Each entry then counts as a row, and each leg as a payment.
+  package var isJournal: Bool = false
   /// The number of rows, without those that are left out.
   package var rowCount = 0
   /// The number of rows that a ``RowSelection`` excludes.

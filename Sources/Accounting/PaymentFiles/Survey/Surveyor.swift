@@ -20,10 +20,13 @@ struct Surveyor {
   private var previous: PaymentDraft?
   private var isExported = false
   private var totalRows = TotalRows()
+  /// The sums of the rows whose amounts were negative.
+  private var reversedSums: [Currency: Int128] = [:]
   private var unread = UnreadColumns()
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
+    survey.isJournal = options.isJournal
     // Generated ids are written to the copy of the file, so they are checked too.
     survey.hasFormulas = Escaping.isFormula(Array((options.idPrefix ?? "").utf8))
     ids = Repeats(heldCountMax: heldCountMax, scratch: scratch)
@@ -42,33 +45,68 @@ struct Surveyor {
     noteNumber(inID: row.id?.trimmed ?? [])
   }
 
+  /// Takes what a row shows by itself. For a journal, call it with each line.
+  mutating func take(line: ReadPayment) throws(FileFault) {
+    isExported = line.isExported
+    if !options.isJournal || line.row.movesMoney { noteCurrency(line) }
+    noteTexts(line.row)
+    try unread.take(line.row)
+  }
+
   mutating func take(_ payment: ReadPayment) throws(FileFault) {
-    let line = payment.line
-    survey.rowCount += 1
-    isExported = payment.isExported
-    noteCurrency(payment)
-    noteTexts(payment.row)
-    noteDate(payment.row)
-    try unread.take(payment.row)
-    try noteID(payment)
-    let draft: PaymentDraft
-    do { draft = try payment.draft() } catch {
-      survey.refusedCount += 1
-      if error == .currencyUnknown { survey.hasUnknownCurrency = true }
-      totalRows.takeRefused(amount: payment[.amount])
-      if survey.firstRefused.count < 20 { survey.firstRefused.append((line, error.sentence)) }
-      return
+    try take(line: payment)
+    guard let draft = try count(payment).first, let id = payment.row.id?.bytes else { return }
+    let content: Int =
+      options.isHistory ? Self.hash(draft) ^ Self.hash(detailsOf: payment.row) : Self.hash(draft)
+    var mention = Repeats.Mention(
+      key: Self.hash(id), content: content, line: payment.line, draft.amountMinorUnits,
+      draft.currency)
+    mention.row = survey.rowCount - 1
+    if let found = try ids.note(mention, text: id) { try take(id: found) }
+  }
+
+  /// Takes an entry of a journal. Its payment is nil if it moves no money.
+  mutating func take(entry payment: ReadPayment?, id: [UInt8], line: Int) throws(FileFault) {
+    let mention = Repeats.Mention(key: Self.hash(id), content: 0, line: line)
+    if let found = try ids.note(mention, text: id) { try take(id: found) }
+    if let payment {
+      _ = try count(payment)
+    } else if survey.skipped.count < Remarks.countMax {
+      survey.skipped.append((line, "the entry \(id.shown) changes no balance"))
     }
+  }
+
+  /// Adds a payment to the totals. Returns its legs, or none if it is not allowed.
+  private mutating func count(_ payment: ReadPayment) throws(FileFault) -> [PaymentDraft] {
+    survey.rowCount += 1
+    noteDate(payment.row)
+    try noteID(payment)
+    let drafts: [PaymentDraft]
+    do { drafts = try payment.drafts() } catch {
+      survey.refusedCount += 1
+      if error.unknownCurrency != nil { survey.hasUnknownCurrency = true }
+      totalRows.takeRefused(amount: payment[.amount])
+      if survey.firstRefused.count < 20 { survey.firstRefused.append((payment.line, error.reason)) }
+      return []
+    }
+    for draft in drafts { try count(draft, of: payment.row) }
+    return drafts
+  }
+
+  private mutating func count(_ draft: PaymentDraft, of row: FileRow) throws(FileFault) {
+    let line: Int = row.line
     let above = survey.totals[draft.currency] ?? .init()
     guard above.minorUnits < Amount.turnoverLimit else {
       throw FileFault(
         line: line, "the sum in \(draft.currency.code) is more than a ledger can move.")
     }
-    let lacksOwn = options.sender != nil || payment.row.id == nil
+    let lacksOwn = options.sender != nil || row.id == nil
     try totalRows.take(
-      draft, payment.row, above: above, mayBeTotal: lacksOwn && payment.transfer == nil)
+      TotalRows.Written(draft, isReversed: row.isReversed), row,
+      above: writtenTotal(in: draft.currency), mayBeTotal: lacksOwn && row.transfer == nil)
     survey.totals[draft.currency] = .init(
       count: above.count + 1, minorUnits: above.minorUnits + draft.amountMinorUnits)
+    if row.isReversed { reversedSums[draft.currency, default: 0] += draft.amountMinorUnits }
     if let reference = draft.reference, SpreadsheetIDs.isScientific(reference) {
       warn(
         .shortenedNumber,
@@ -77,13 +115,14 @@ struct Surveyor {
     if draft.sender != previous?.sender { try noteName(draft.sender, line: line) }
     if draft.receiver != previous?.receiver { try noteName(draft.receiver, line: line) }
     previous = draft
-    guard let id = payment.row.id?.bytes else { return }
-    let content: Int =
-      options.isHistory ? Self.hash(draft) ^ Self.hash(detailsOf: payment.row) : Self.hash(draft)
-    var mention = Repeats.Mention(
-      key: Self.hash(id), content: content, line: line, draft.amountMinorUnits, draft.currency)
-    mention.row = survey.rowCount - 1
-    if let found = try ids.note(mention, text: id) { try take(id: found) }
+  }
+
+  /// The total of the amounts with their signs, as a spreadsheet would add them.
+  private func writtenTotal(in currency: Currency) -> FileSurvey.Total {
+    var total: FileSurvey.Total = survey.totals[currency] ?? .init()
+    guard options.isSigned, let reversed = reversedSums[currency] else { return total }
+    total.minorUnits = total.minorUnits - reversed - reversed
+    return total
   }
 
   private static func hash(_ bytes: [UInt8]) -> Int {
@@ -215,6 +254,12 @@ struct Surveyor {
 
   private mutating func take(id found: Repeats.Repeat) throws(FileFault) {
     let (later, id) = (found.later, found.text.shown)
+    guard !options.isJournal else {
+      throw FileFault(
+        line: later.line,
+        "the entry \(id) already began in line \(found.firstLine). An entry's lines must be "
+          + "adjacent, and each entry needs its own id.")
+    }
     guard found.isEqual else {
       throw FileFault(
         line: later.line,
@@ -235,6 +280,14 @@ struct Surveyor {
     survey.unreadColumns = unread.all
     for column in survey.unreadColumns {
       try ColumnCheck(column, isHistory: options.isHistory).run()
+    }
+    if options.isJournal, let first = survey.unreadColumns.first {
+      let all: [UnreadColumn] = survey.unreadColumns
+      throw FileFault(
+        "a journal may have no unread column, but this one has "
+          + all.map { "\($0.title) (\($0.samples))" }.joined(separator: ", ")
+          + ". To ignore them, pass \(all.map(\.ignoringOption).joined(separator: " ")). If one "
+          + "decides which lines count, select them as with \(first.selectingOption).")
     }
     try checkCurrencies()
   }
@@ -261,10 +314,12 @@ struct Surveyor {
 
   /// Runs the checks that need the last row of a file or pipe.
   mutating func checkEnd() throws(FileFault) {
-    guard survey.rowCount > 0 || survey.leftOutCount == 0 else {
+    guard survey.rowCount + survey.skipped.count > 0 || survey.leftOutCount == 0 else {
       throw FileFault("no row has the values that --only names.")
     }
-    if let warning = try exchange(&totalRows, with: TotalRows()).finish(survey.totals) {
+    let totals: [Currency: FileSurvey.Total] = Dictionary(
+      uniqueKeysWithValues: survey.totals.keys.map { ($0, writtenTotal(in: $0)) })
+    if let warning = try exchange(&totalRows, with: TotalRows()).finish(totals) {
       survey.warnings.append(warning)
     }
   }

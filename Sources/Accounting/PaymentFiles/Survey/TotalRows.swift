@@ -18,9 +18,22 @@ struct TotalRows {
     due общий payable
     """.split(separator: " "))
 
+  /// A payment as the file has it, where its amount may be negative.
+  struct Written {
+    let receiver: [UInt8]
+    let amountMinorUnits: Int128
+    let currency: Currency
+
+    init(_ draft: PaymentDraft, isReversed: Bool) {
+      receiver = isReversed ? draft.sender : draft.receiver
+      amountMinorUnits = isReversed ? -draft.amountMinorUnits : draft.amountMinorUnits
+      currency = draft.currency
+    }
+  }
+
   private struct Row {
     let line: Int
-    let draft: PaymentDraft
+    let draft: Written
     let filledCount: Int
     /// The total of the earlier rows in the same currency.
     let above: FileSurvey.Total
@@ -52,7 +65,7 @@ struct TotalRows {
   /// Checks the next payment. `above` is the total of the earlier ones in its currency, and
   /// `mayBeTotal` says that the row lacks something that only a real payment has.
   mutating func take(
-    _ draft: PaymentDraft, _ written: FileRow, above: FileSurvey.Total, mayBeTotal: Bool
+    _ draft: Written, _ written: FileRow, above: FileSurvey.Total, mayBeTotal: Bool
   ) throws(FileFault) {
     if let last { filledCountMin = min(filledCountMin, last.filledCount) }
     guard mayBeTotal else {
@@ -96,12 +109,12 @@ struct TotalRows {
       + " If that row is a total, it must not be paid."
   }
 
-  private static func tokens(_ draft: PaymentDraft) -> [Substring] {
+  private static func tokens(_ draft: Written) -> [Substring] {
     draft.receiver.text.lowercased().filter { !"\"״".contains($0) }.split { !$0.isLetter }
   }
 
   /// Returns whether the receiver has a word for a sum, also as a part of a longer one.
-  private static func hasWord(_ draft: PaymentDraft) -> Bool {
+  private static func hasWord(_ draft: Written) -> Bool {
     let roots = ["total", "totaal", "sum", "gesamt", "ergebnis", "итог", "payable"]
     return tokens(draft).contains { token in
       words.contains(token) || roots.contains { token.contains($0) }
@@ -109,7 +122,7 @@ struct TotalRows {
   }
 
   /// Returns whether the receiver is nothing but a word for a sum.
-  private static func isWord(_ draft: PaymentDraft) -> Bool {
+  private static func isWord(_ draft: Written) -> Bool {
     let rest = tokens(draft).filter {
       !fillers.contains($0) && $0 != draft.currency.code.lowercased()
     }

@@ -1,6 +1,6 @@
 /// The symbols that people write beside amounts.
 enum CurrencySymbols {
-  /// Several currencies share a symbol, so a symbol can confirm a currency, but never name one.
+  /// Several currencies share a symbol, so such a symbol can confirm a currency, but not name one.
   private static let currencies: [String: String] = [
     "$": "USD CAD AUD NZD SGD HKD TWD MXN ARS CLP COP UYU DOP JMD TTD BBD BSD BZD FJD NAD XCD",
     "US$": "USD", "$US": "USD", "C$": "CAD NIO", "CA$": "CAD", "A$": "AUD", "AU$": "AUD",
@@ -12,6 +12,11 @@ enum CurrencySymbols {
     "KR": "SEK NOK DKK ISK", "ZŁ": "PLN", "KČ": "CZK", "FT": "HUF", "LEI": "RON MDL", "R": "ZAR",
     "RP": "IDR", "RM": "MYR", "KSH": "KES", "S/": "PEN", "KD": "KWD", "BD": "BHD",
   ]
+
+  /// Returns the code of the only currency that has a symbol, or nil.
+  static func onlyCurrency(of symbol: String) -> String? {
+    currencies[symbol.uppercased()].flatMap { $0.contains(" ") ? nil : $0 }
+  }
 
   /// Returns whether a text is a currency's code, or one of its symbols, perhaps with a point after
   /// it.

@@ -16,6 +16,7 @@ struct ExportCheck: Sendable {
   }
 
   private static func origin(_ payment: ReadPayment) -> Origin? {
+    guard !payment.isEntry else { return nil }
     if let sequence = payment.sequence, sequence > 0 { return .sequence(sequence) }
     return ExportIDs.operation(ofStep: payment.id).map { .id(Array($0)) }
   }

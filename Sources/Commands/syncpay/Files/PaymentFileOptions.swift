@@ -39,6 +39,9 @@ struct PaymentFileOptions: ParsableArguments {
       valueName: "column=value"))
   var only: [String] = []
 
+  @Flag(help: "Reverse the direction of the rows whose amount is negative.")
+  var signed: Bool = false
+
   @Flag(help: "Keep an apostrophe before = + - or @ as part of the text.")
   var rawText = false
 
@@ -64,7 +67,8 @@ struct PaymentFileOptions: ParsableArguments {
       ("--expect-count", expectCount != nil),
       ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
       ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
-      ("--only", !only.isEmpty), ("--date-order", dateOrder != nil), ("--raw-text", rawText),
+      ("--only", !only.isEmpty), ("--signed", signed), ("--date-order", dateOrder != nil),
+      ("--raw-text", rawText),
       ("--guarded-text", guardedText),
       ("--allow-similar-names", allowSimilarNames),
       ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
@@ -76,11 +80,10 @@ struct PaymentFileOptions: ParsableArguments {
     guard !rawText || !guardedText else {
       throw ValidationError("--raw-text and --guarded-text cannot be combined.")
     }
-    _ = try reading(idPrefix: nil)
   }
 
   /// Returns how the file is read. `idPrefix` is the value of `--ids`.
-  func reading(idPrefix: String?) throws -> ReadingOptions {
+  func reading(idPrefix: String?, isJournal: Bool = false) throws -> ReadingOptions {
     if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
       throw ValidationError(
         "--ids '\(idPrefix)' would generate invalid ids. "
@@ -93,12 +96,13 @@ struct PaymentFileOptions: ParsableArguments {
         options.dateColumn = parts[1]
         continue
       }
-      guard parts.count == 2, let field = PaymentField(loosely: parts[0]),
+      guard parts.count == 2, let field = FileField(loosely: parts[0], inJournal: isJournal),
         options.columns.updateValue(parts[1], forKey: field) == nil
       else {
         throw ValidationError(
           "--column '\(text)' must be FIELD=COLUMN, once for each of: "
-            + (PaymentFile.columns + [PaymentFile.dateField]).joined(separator: ", ") + ".")
+            + (FileField.all(inJournal: isJournal).map(\.rawValue) + [PaymentFile.dateField])
+            .joined(separator: ", ") + ".")
       }
     }
     (options.encoding, options.idPrefix, options.ignoredColumns) = (
@@ -106,6 +110,8 @@ struct PaymentFileOptions: ParsableArguments {
     )
     options.selections = RowSelection.all(try only.map(Self.selection))
     options.dateOrder = dateOrder
+    options.isSigned = signed
+    options.isJournal = isJournal
     tzset()
     let now = Int64(time(nil)) * 1_000_000_000
     let offset = Int64(ZoneOption.offset(now)) * 1_000_000_000

@@ -4,6 +4,20 @@ import LedgerRecords
 import PaymentFiles
 import PlainText
 
+/// What reports call the part of a file that becomes one operation.
+struct RowNoun {
+  private let isEntry: Bool
+
+  init(_ survey: FileSurvey) { isEntry = survey.isJournal }
+
+  func form(for count: Int) -> String {
+    count == 1 ? isEntry ? "entry" : "row" : isEntry ? "entries" : "rows"
+  }
+
+  /// Returns a text such as `1,200 rows`.
+  func counted(_ count: Int) -> String { "\(ReportText.grouped(count)) \(form(for: count))" }
+}
+
 extension FileSurvey {
   private var sortedTotals: [(currency: Currency, count: Int, sum: String)] {
     totals.sorted { $0.key < $1.key }.map {
@@ -18,9 +32,11 @@ extension FileSurvey {
     }
     if repeatedCount > 0 { parts.append("\(repeatedCount) repeated") }
     if refusedCount > 0 { parts.append("\(refusedCount) not allowed") }
-    return "\(rowCount) row\(rowCount == 1 ? "" : "s")"
+    return "\(rowCount) \(RowNoun(self).form(for: rowCount))"
       + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", ")) + "."
-      + (leftOutCount == 0 ? "" : " --only leaves out \(ReportText.grouped(leftOutCount)) more.")
+      + (leftOutCount == 0
+        ? ""
+        : " --only leaves out \(ReportText.count(leftOutCount, isJournal ? "line" : "more row")).")
   }
 
   /// Prints the skipped lines and the warnings on standard error.
@@ -100,7 +116,7 @@ extension FileSurvey {
 extension PaymentFile {
   /// Prints what `--dry-run` shows. `ledger` is a further member in JSON.
   mutating func showDryRun(_ format: OutputFormat, ledger: JSONDocument? = nil) throws(FileFault) {
-    let (survey, first) = (survey, try next(countMax: 5))
+    let (survey, first) = (survey, try next(countMax: 5).flatMap(\.legs))
     guard format == .table else {
       let rows = first.map { payment in
         let fields = Self.fields.map {
@@ -144,13 +160,13 @@ extension PaymentFile {
 
 extension ReadPayment {
   /// Returns a field as a node would record it.
-  fileprivate func shown(_ field: PaymentField) -> String {
-    guard let draft = try? draft() else { return self[field].printable }
+  fileprivate func shown(_ field: FileField) -> String {
+    guard let draft = try? drafts().first else { return self[field].printable }
     return switch field {
     case .amount: Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency)
     case .currency: draft.currency.code
     case .sender, .receiver: NameText.trimmed(self[field])
-    case .transactionID, .reference: self[field]
+    case .transactionID, .reference, .account, .debit, .credit: self[field]
     }
   }
 }

@@ -27,7 +27,7 @@ final class FileCheck {
     case problem(code: String, reason: String)
   }
 
-  private(set) var findings: LedgerFindings = LedgerFindings()
+  private(set) var findings: LedgerFindings
   let accounts: LedgerAccounts
   /// The stated balances, with the rows that the ledger lacks.
   private(set) var balances: BalanceCheck?
@@ -39,6 +39,7 @@ final class FileCheck {
   init(
     _ file: inout PaymentFile, _ sender: FileSender, purpose: Purpose, balances: BalanceCheck? = nil
   ) async throws {
+    findings = LedgerFindings(file.survey)
     let (keys, first) = try Self.accounts(in: &file)
     var rules: (opensAccounts: Bool, allowsOverdrafts: Bool) = (true, true)
     if let first { rules = try await LedgerAccounts.rules(sender: first, asking: sender.reader) }
@@ -78,7 +79,7 @@ final class FileCheck {
     var (keys, first): (Set<AccountKey>, AccountKey?) = ([], nil)
     try file.rewind()
     while case let part = try file.next(countMax: 1024), !part.isEmpty {
-      for draft in part.compactMap({ try? $0.draft() }) {
+      for draft in part.flatMap({ (try? $0.drafts()) ?? [] }) {
         let payment: PaymentOperation = PaymentOperation(draft)
         keys.insert(payment.sender)
         keys.insert(payment.receiver)
@@ -174,27 +175,30 @@ final class FileCheck {
 
   private func take(_ read: ReadPayment, row: Int, _ verdict: Verdict) {
     if case .made = verdict { return findings.made.insert(row) }
-    let payment: PaymentOperation
-    do { payment = PaymentOperation(try read.draft()) } catch {
-      guard error == .currencyUnknown else {
-        return findings.add(read, row: row, code: error.code, reason: error.sentence)
+    let legs: [PaymentOperation]
+    do { legs = try read.drafts().map { PaymentOperation($0) } } catch {
+      let reason: String? = error.unknownCurrency.map {
+        "the ledger has no currency \($0); see 'syncpay currencies define'"
+          + ($0.allSatisfy(\.isLetter) ? "" : ", or pass --currency CODE for a symbol")
       }
       return findings.add(
-        read, row: row, code: error.code, currency: read[.currency],
-        reason: "the ledger has no currency \(read[.currency]); see 'syncpay currencies define'")
+        read, row: row, code: error.code, currency: error.unknownCurrency,
+        reason: reason ?? error.reason)
     }
     switch verdict {
     case .problem(let code, let reason):
       findings.add(read, row: row, code: code, reason: reason)
       guard purpose != .payment, code != OutcomeCode.idReused.name else { return }
     case .stoppedByAccount(let code)
-    where !accounts.hidden.isDisjoint(with: payment.accounts) && code != .insufficientFunds
+    where !accounts.hidden.isDisjoint(with: legs.flatMap(\.accounts)) && code != .insufficientFunds
       && code != .aboveCeiling:
       return findings.add(read, row: row, code: code.name, reason: Rejection(code).reason)
     case .new, .made, .stoppedByAccount: break
     }
-    balances?.add(payment, on: read.day)
-    apply(payment, read, row: row)
+    for payment in legs {
+      balances?.add(payment, on: read.day)
+      apply(payment, read, row: row)
+    }
   }
 
   private func apply(_ given: PaymentOperation, _ read: ReadPayment, row: Int) {

@@ -17,7 +17,8 @@ struct ImportCommand: OperatorCommand {
       """
       Reads the same files as 'syncpay pay --file'. A column value_date or date gives the day of \
       each row, and a time with an offset is converted to the time zone of the books. Columns \
-      named metadata.KEY become metadata.
+      named metadata.KEY become metadata. With --journal, the adjacent lines of each entry become \
+      one atomic payment or group. The output of 'hledger print -O csv' is recognized as a journal.
 
       Nothing is sent until the whole file has been checked against the ledger. After an \
       interruption, run the same command again: it continues, and books nothing twice. --timeout \
@@ -31,6 +32,10 @@ struct ImportCommand: OperatorCommand {
 
   @Argument(help: "The payments, oldest first; - is standard input.")
   var file: String
+
+  @Flag(
+    help: "Read journal lines with transaction_id, account, and debit and credit or one amount.")
+  var journal: Bool = false
 
   @Flag(help: "Stop after the checks.")
   var dryRun: Bool = false
@@ -60,7 +65,9 @@ struct ImportCommand: OperatorCommand {
 
   @Option(
     name: .customLong("ids"),
-    help: "Generate an id for each row that has none, from this prefix and the row's position.")
+    help: ArgumentHelp(
+      "Generate an id for each row that has none, from this prefix and the row's position. In a"
+        + " journal, put the prefix before each id."))
   var idPrefix: String?
 
   @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
@@ -73,7 +80,10 @@ struct ImportCommand: OperatorCommand {
     guard file != "-" || balances != "-" else {
       throw ValidationError("only one of the files can be standard input.")
     }
-    _ = try fileOptions.reading(idPrefix: idPrefix)
+    guard !journal || sender == nil else {
+      throw ValidationError("--from and --journal cannot be combined.")
+    }
+    _ = try fileOptions.reading(idPrefix: idPrefix, isJournal: journal)
   }
 
   func perform() async throws {
@@ -134,7 +144,7 @@ struct ImportCommand: OperatorCommand {
     guard let zone = periods["zone"]?.text,
       let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) })
     else { throw CommandFailure(.refused, "the node does not report the time zone of the books.") }
-    var options: ReadingOptions = try fileOptions.reading(idPrefix: idPrefix)
+    var options: ReadingOptions = try fileOptions.reading(idPrefix: idPrefix, isJournal: journal)
     (options.sender, options.currency, options.decimalMark) = (sender, currency, decimalMark)
     (options.isHistory, options.today) = (true, today.description)
     options.currencies = CurrencyList(defined: try await reader.get("/v1/currencies"))
@@ -161,7 +171,7 @@ struct ImportCommand: OperatorCommand {
 
   private func requireForce(_ history: inout PaymentFile, _ reader: Reader) async throws {
     try history.rewind()
-    guard var payment = try history.next(countMax: 1000).first(where: { (try? $0.draft()) != nil })
+    guard var payment = try history.next(countMax: 1000).first(where: { (try? $0.drafts()) != nil })
     else { return }
     payment.isForced = true
     payment = payment.with(id: TransactionID.random().bytes)

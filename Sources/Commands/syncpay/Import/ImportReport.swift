@@ -9,10 +9,12 @@ struct ImportReport {
   /// The number of expected balances, or nil if none were given.
   private let balanceCount: Int?
   private let distinctCount: Int
+  private let noun: RowNoun
   private var json: JSONDocument
 
   init(_ survey: FileSurvey, _ format: OutputFormat, balanceCount: Int?) {
     (self.format, self.balanceCount) = (format, balanceCount)
+    noun = RowNoun(survey)
     distinctCount = survey.rowCount - survey.repeatedCount
     json = survey.addingSkipped(to: [
       "payments": .number("\(survey.rowCount)"), "repeated": .number("\(survey.repeatedCount)"),
@@ -56,7 +58,7 @@ struct ImportReport {
         "line \($0.line), \($0.id):"
           + " \($0.isRejected ? "rejected, and needs a new id" : "refused"): \($0.reason)"
       } + [
-        "Booked \(ReportText.count(made, "row"))."
+        "Booked \(noun.counted(made))."
           + (before == 0 ? "" : " Booked before: \(ReportText.grouped(before)).")
           + (restCount == 0 ? "" : " Remaining: \(ReportText.grouped(restCount)).")
       ])

@@ -16,6 +16,8 @@ struct LedgerFindings {
   private struct Finding {
     let reason: String
     var count: Int = 0
+    /// The position of the last row, which may have the problem in several legs.
+    var lastRow: Int?
     var rows: [(line: Int, id: String)] = []
   }
 
@@ -40,6 +42,10 @@ struct LedgerFindings {
   private var order: [Key] = []
   private var all: [Key: Finding] = [:]
 
+  private let noun: RowNoun
+
+  init(_ survey: FileSurvey) { noun = RowNoun(survey) }
+
   func has(_ code: OutcomeCode) -> Bool { order.contains { $0.code == code.name } }
 
   /// Adds a row to a finding. `reason` is that of its first row.
@@ -52,6 +58,8 @@ struct LedgerFindings {
       order.append(key)
       all[key] = Finding(reason: reason())
     }
+    guard all[key]?.lastRow != row else { return }
+    all[key]?.lastRow = row
     rejected.insert(row)
     all[key]?.count += 1
     let countMax: Int = Self.concernsIDs(code) ? Self.rowCountMax.ids : Self.rowCountMax.usual
@@ -73,7 +81,7 @@ struct LedgerFindings {
       let rows: [String] =
         finding.rows.map { "line \($0.line)" + ($0.id.isEmpty ? "" : " (\($0.id))") }
         + (finding.count > finding.rows.count ? ["…"] : [])
-      lines.append("\(ReportText.count(finding.count, "row")): \(finding.reason) (\(key.code))")
+      lines.append("\(noun.counted(finding.count)): \(finding.reason) (\(key.code))")
       lines +=
         Self.concernsIDs(key.code) ? rows.map { "  " + $0 } : ["  " + rows.joined(separator: ", ")]
     }
@@ -96,10 +104,11 @@ struct LedgerFindings {
   }
 
   private var summary: String {
-    let count: String = rejected.count == 0 ? "no row" : ReportText.count(rejected.count, "row")
+    let count: String =
+      rejected.count == 0 ? "no " + noun.form(for: 1) : noun.counted(rejected.count)
     return "At present \(count) would be rejected."
-      + (made.count == 0 ? "" : " The ledger already has \(ReportText.count(made.count, "row")).")
-      + (forced.count == 0 ? "" : " Force is used for \(ReportText.count(forced.count, "row")).")
+      + (made.count == 0 ? "" : " The ledger already has \(noun.counted(made.count)).")
+      + (forced.count == 0 ? "" : " Force is used for \(noun.counted(forced.count)).")
   }
 
   var json: JSONDocument {
