@@ -234,6 +234,34 @@ def test_a_rejection_stops_the_import_and_its_rows_need_new_ids(start, tmp_path)
     assert (balance(cluster, "shop"), balance(cluster, "late")) == ("19999.00", "1.00")
 
 
+def test_a_history_that_uses_up_a_spending_limit_gets_a_warning(start, tmp_path):
+    cluster = strict(start)
+    limit = {"amount": "500.00", "per": "month"}
+    operate(cluster.http(), [opened("ann", spending_limit=limit)])
+    rows = ["in,bank,ann,900,EUR,2022-01-03", "out,ann,shop,100,EUR,2022-01-04"]
+    assert "spending" not in cli(cluster, "import", history(tmp_path, rows[0]))
+    path = history(tmp_path, *rows, "more,ann,shop,20,EUR,2022-02-04")
+    assert "They use up 120.00 EUR of ann." in cli(cluster, "import", path, "--dry-run")
+    assert report(cluster, "import", path)["ledger"]["spending"][0]["amount"] == "120.00"
+    assert "spending" not in cli(cluster, "import", path)
+
+
+def test_the_guide_takes_a_wrong_import_back(start, tmp_path):
+    cluster = start(1)
+    files = {
+        "wrong.csv": HEADER + "a,bank,shop,5,EUR,2022-01-03\n",
+        "wrong-journal.csv": JOURNAL + "j,bank,3,,EUR,2022-01-03\nj,shop,,3,EUR,2022-01-03\n",
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+        cli(cluster, "import", tmp_path / name, *["--journal"] * ("journal" in name))
+    page = (ROOT / "Sources/Manual/Guides/Migrate.md").read_text()
+    for line, left in zip(re.findall("^syncpay (import wrong.*)", page, re.M), (3, 0), strict=True):
+        cli(cluster, *line.split(), cwd=tmp_path)
+        found = cluster.http().get("/v1/accounts/shop?currency=EUR&on=2022-01-03").json()
+        assert Decimal(found["balance"]) == left
+
+
 def answered(cluster, answer, *words):
     """The exit status and the output of an import at a terminal, where `answer` is typed."""
     ours, theirs = pty.openpty()

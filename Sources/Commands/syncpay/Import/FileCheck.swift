@@ -212,6 +212,9 @@ final class FileCheck {
       findings.add(
         read, row: row, code: missing.code.name, account: key, reason: missing.reason(naming: key))
     }
+    if accounts.existing[payment.sender]?.allowance != nil {
+      findings.spending[payment.sender, default: 0] += payment.minorUnits
+    }
     guard let rejection = forecast.pay(payment) else { return }
     payment.isForced = true
     let despiteForce: Rejection? = forecast.pay(payment)

@@ -39,6 +39,8 @@ struct LedgerFindings {
   var opened: [AccountKey] = []
   /// The number of accounts whose limits were not checked, because the client may not read them.
   var uncheckedCount: Int = 0
+  /// For a history: the minor units that its new rows send from accounts with a spending limit.
+  var spending: [AccountKey: Int128] = [:]
   private var order: [Key] = []
   private var all: [Key: Finding] = [:]
 
@@ -103,6 +105,23 @@ struct LedgerFindings {
     return lines + [summary]
   }
 
+  private var sortedSpending: [(account: AccountKey, amount: String)] {
+    spending.sorted { $0.key < $1.key }.map {
+      ($0.key, Amount.text(minorUnits: $0.value, currency: $0.key.currency))
+    }
+  }
+
+  /// The warning for a history that counts against spending limits, or nil.
+  var spendingWarning: String? {
+    guard !spending.isEmpty else { return nil }
+    let listed: [String] = sortedSpending.prefix(10).map {
+      "\($0.amount) \($0.account.currency.code) of \($0.account.text)"
+    }
+    return "the rows count against today's spending limits, whatever their dates. They use up "
+      + (listed + (spending.count > listed.count ? ["…"] : [])).joined(separator: ", ")
+      + ". To avoid that, remove those limits now, and set them after the import."
+  }
+
   private var summary: String {
     let count: String =
       rejected.count == 0 ? "no " + noun.form(for: 1) : noun.counted(rejected.count)
@@ -131,6 +150,13 @@ struct LedgerFindings {
       "new_accounts": .array(
         opened.map { ["account": .string($0.text), "currency": .string($0.currency.code)] }),
       "findings": .array(findings),
+      "spending": .array(
+        sortedSpending.map {
+          [
+            "account": .string($0.account.text), "currency": .string($0.account.currency.code),
+            "amount": .string($0.amount),
+          ]
+        }),
     ]
   }
 }
