@@ -256,7 +256,9 @@ def test_the_guide_takes_a_wrong_import_back(start, tmp_path):
         (tmp_path / name).write_text(text)
         cli(cluster, "import", tmp_path / name, *["--journal"] * ("journal" in name))
     page = (ROOT / "Sources/Manual/Guides/Migrate.md").read_text()
-    for line, left in zip(re.findall("^syncpay (import wrong.*)", page, re.M), (3, 0), strict=True):
+    for line, left in zip(
+        re.findall("^syncpay (import wrong.*)", page, re.MULTILINE), (3, 0), strict=True
+    ):
         cli(cluster, *line.split(), cwd=tmp_path)
         found = cluster.http().get("/v1/accounts/shop?currency=EUR&on=2022-01-03").json()
         assert Decimal(found["balance"]) == left
@@ -296,7 +298,9 @@ def test_the_option_in_a_refusal_books_just_the_posted_rows(start, tmp_path, com
     path = history(tmp_path, *rows, header="sender,receiver,amount,currency,parent_state\n")
     said = cli(cluster, *command, path, "--ids=old", status=64)
     pasted = shlex.split(re.search("--only '.*?'", said)[0])
-    assert report(cluster, *command, path, "--ids=old", *pasted, "--expect-count=1")["left_out"] == 2
+    assert (
+        report(cluster, *command, path, "--ids=old", *pasted, "--expect-count=1")["left_out"] == 2
+    )
     assert [(one["transaction_id"], one["amount"]) for one in logged(cluster)] == [
         ("old-2" if command == ["import"] else "old-3", "20.00")
     ]
@@ -341,7 +345,11 @@ def test_each_entry_of_a_journal_is_checked_and_booked_as_a_whole(start, tmp_pat
     assert len(logged(cluster)) == 2
     history(tmp_path, *wide, *split, header=JOURNAL)
     assert "Booked 2 entries." in cli(cluster, *words, "--open-accounts", "--force")
-    assert [balance(cluster, name) for name in ("c%2F0", "c%2F63", "tax")] == ["-2.00", "1.00", "1.00"]
+    assert [balance(cluster, name) for name in ("c%2F0", "c%2F63", "tax")] == [
+        "-2.00",
+        "1.00",
+        "1.00",
+    ]
     group = cluster.http().get("/v1/operations/w").json()
     assert (group["type"], group["value_date"]) == ("group", "2022-01-03")
     assert report(cluster, *words)["made_before"] == 2
