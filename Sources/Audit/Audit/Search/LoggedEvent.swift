@@ -63,7 +63,7 @@ extension [Currency: MoneySums] {
   /// The sums as text, such as `10.00 USD moved, 5.00 EUR reserved`.
   package var text: String {
     sorted { $0.key < $1.key }.flatMap { currency, sums in
-      [("moved", sums.moved), ("reserved", sums.reserved), ("released", -sums.reserved)]
+      [("moved", sums.moved), ("reserved", sums.reserved), ("no longer held", -sums.reserved)]
         .filter { $0.1 > 0 }
         .map { "\(Amount.text(minorUnits: $0.1, currency: currency)) \(currency.code) \($0.0)" }
     }.joined(separator: ", ")
