@@ -1,4 +1,5 @@
 import Bytes
+import Evidence
 import Glibc
 import HybridTime
 import Ledger
@@ -60,27 +61,44 @@ import Testing
     }
   }
 
+  /// Applies random operations across periods, restarts and wrong clocks.
+  private func world(seed: UInt64) throws -> LedgerAndModel {
+    var pair = try pair(seed: seed)
+    var batches = RandomBatches(seed: seed)
+    (batches.refers, batches.widens, batches.accountCount) = (true, seed % 4 == 0, 4)
+    for _ in 0..<80 {
+      let roll = Int.random(in: 0..<20, using: &batches.random)
+      let hours = Int64.random(in: roll < 3 ? -900...900 : -2...20, using: &batches.random)
+      pair.now.reading.rawNanoseconds += hours * 3_600_000_000_000
+      if roll == 0 { pair.now.hybrid.era += 1 }
+      try pair.apply(try batches.next(countMax: 30) + pair.passTime(using: &batches.random))
+      if roll % 10 == 0 { try restart(&pair) }
+    }
+    try pair.compare()
+    return pair
+  }
+
   /// `SYNCPAY_FRESH_WORLDS=500` runs so many new seeds instead of a few fixed ones.
   @Test func `the ledger agrees with the model across periods, restarts and wrong clocks`() throws {
     let fresh = getenv("SYNCPAY_FRESH_WORLDS").flatMap { UInt64(String(cString: $0)) }
     let first: UInt64 = fresh == nil ? 1 : .random(in: 1..<1 << 48)
     var rejectedCount = 0
     for seed in first..<first + (fresh ?? 8) {
-      var pair = try pair(seed: seed)
-      var batches = RandomBatches(seed: seed)
-      (batches.refers, batches.widens, batches.accountCount) = (true, seed % 4 == 0, 4)
-      for _ in 0..<80 {
-        let roll = Int.random(in: 0..<20, using: &batches.random)
-        let hours = Int64.random(in: roll < 3 ? -900...900 : -2...20, using: &batches.random)
-        pair.now.reading.rawNanoseconds += hours * 3_600_000_000_000
-        if roll == 0 { pair.now.hybrid.era += 1 }
-        try pair.apply(try batches.next(countMax: 30) + pair.passTime(using: &batches.random))
-        if roll % 10 == 0 { try restart(&pair) }
-      }
-      try pair.compare()
-      rejectedCount += pair.model.events.count { $0.code == .aboveSpendingLimit }
+      rejectedCount += try world(seed: seed).model.events.count { $0.code == .aboveSpendingLimit }
     }
     #expect(rejectedCount > 20)
+  }
+
+  /// The rules of release ca59430c have computed this.
+  @Test func `logs of feature level 8 keep their digests and outcomes`() throws {
+    var all = Digest256Hasher()
+    for seed in 1...8 as ClosedRange<UInt64> {
+      let pair = try world(seed: seed)
+      all.update(pair.ledger.digest)
+      all.update(pair.ledger.outcomeHead.root)
+    }
+    let found = all.finalize().hexadecimal
+    #expect(found == "c703f4b068729e39895b89480c67b0027c0ddbf6516aca5a06298295b8137d70")
   }
 
   @Test(arguments: [
