@@ -138,7 +138,8 @@ def adjust_hold(f):
 def force(is_forced): return {"force": True} if is_forced else {}
 def detailed_payment(f):
     event = {**currency(f), "sender": string(f), "receiver": string(f), "minor_units": f.varint(),
-             "balancing": [None, "sender", "receiver", "both", None][mark := f.number("B")], "all": f.number("B") == 1} | force(mark == 4)
+             "balancing": [None, "sender", "receiver", "both", None][mark := f.number("B")], "all": (form := f.number("B")) == 1} | force(mark == 4)
+    if form == 2: event |= rest(f)
     return event | present(f, reference=string) | {"metadata": metadata(f)}
 def member(mark): return {"member": mark - 1} if mark else {}
 def original(f, name):
@@ -147,20 +148,23 @@ def original(f, name):
 def check(f): return currency(f) | {"account": string(f)} | present(f, **dict.fromkeys(
     ["entry_count", "balance_min", "balance_max", "available_min", "available_max"], Fields.signed))
 def decimal(f): return f"{f.varint()}e{f.signed()}"
+def rest(f): return {"rest": True} | ({"amount_max": decimal(f) if form == 1 else "0"} if (form := f.number("B")) else {})
+def captured(f): return {"amount": decimal(f)} if (form := f.number("B")) == 1 else rest(f) if form else {}
 def group(f):
-    members = [{"type": (kind := (OPERATIONS | {21: ("check", check)})[f.number("B")])[0]} | kind[1](f) for _ in range(f.number("B"))]
-    return {"operations": members} | present(f, reference=string) | {"metadata": metadata(f)}
+    total = {"total": decimal(f)} if (count := f.number("B")) & 128 else {}
+    members = [{"type": (kind := (OPERATIONS | {21: ("check", check)})[f.number("B")])[0]} | kind[1](f) for _ in range(count & 127)]
+    return total | {"operations": members} | present(f, reference=string) | {"metadata": metadata(f)}
 def day(f): return str(datetime.date(1970, 1, 1) + datetime.timedelta(f.signed()))
 def zone(f): return {"zone": string(f), "offset": f.signed(), "changes": [[f.varint(), f.signed()] for _ in range(f.varint())]}
 def expiry(f): return {"stamp": f.stamp(), "hold_sequence": (hold := f.varint()) >> 7} | member(hold & 127)
 OPERATIONS = {4: ("open_account", open_account), 12: ("change_account", change_account), 13: ("define_currency", currency),
               14: ("payment", detailed_payment), 15: ("hold", lambda f: detailed_payment(f) | {"timeout_seconds": f.varint()}),
-              16: ("capture", lambda f: original(f, "hold") | present(f, amount=decimal) | {"final": (flags := f.number("B")) & 1 == 1} | force(flags & 2)),
+              16: ("capture", lambda f: original(f, "hold") | captured(f) | {"final": (flags := f.number("B")) & 1 == 1} | force(flags & 2)),
               24: ("adjust_hold", adjust_hold),
               26: ("annotate", lambda f: original(f, "operation") | present(f, fingerprint=lambda f: f.number("Q"))),
               17: ("void", lambda f: original(f, "hold")),
               18: ("refund", lambda f: original(f, "payment") | force((flags := f.number("B")) & 2) | ({"amount": decimal(f)} if flags & 1 else {})
-                   | present(f, reference=string)), 19: ("group", group),
+                   | (rest(f) if flags & 4 else {}) | present(f, reference=string)), 19: ("group", group),
               23: ("close_period", lambda f: {"through": day(f)} | zone(f) | ({"unchanged_since": f.varint()} if f.at < len(f.data) else {}))}
 KINDS = {1: ("payment", payment), 2: ("clock_report", clock_report), 3: ("beacon", lambda f: {"stamp": f.stamp()}),
          5: ("members", membership), 6: ("policy", lambda f: {"stamp": f.stamp(), "key": f.number("H"), "value": f.signed()}),

@@ -16,6 +16,7 @@ import Testing
     (6, Array(1...23), Array(1...12), Array(1...11)),
     (7, Array(1...24), Array(1...13), Array(1...12)),
     (8, Array(1...26), Array(1...13), Array(1...14)),
+    (9, Array(1...26), Array(1...13), Array(1...14)),
   ]
 
   @Test func `a level allows exactly the kinds, rules and roles that its nodes know`() {

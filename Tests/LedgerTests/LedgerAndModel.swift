@@ -45,6 +45,7 @@ struct LedgerAndModel: ~Copyable {
       let event = events[place]
       let isSame =
         outcome.code == event.code && outcome.faulty == event.faulty
+        && outcome.rejection?.member == event.member
         && ledger.wasApplied(EventSequence(UInt64(place + 1)))
           != !(event.operation?.content is PaymentOperation && !event.lines.isEmpty)
         && (event.lines.first?.type.movesMoney != true
@@ -141,6 +142,8 @@ struct RandomBatches {
   var refers = false
   /// Whether there are wide currencies and amounts, and with ``refers`` also conditions.
   var widens = false
+  /// Whether ``refers`` also draws the operations of feature level 9.
+  var hasWallets = true
   /// The day around which operations are dated and days are closed; nil for neither.
   var today: Day?
   private var recent: [ClientOperation] = []
@@ -197,6 +200,9 @@ struct RandomBatches {
     if refers {
       var own = SeededGenerator(seed: count)
       operation.content = RandomOperations.forCards(operation.content, payment, using: &own)
+      if hasWallets, count % 7 == 0 {
+        operation.content = RandomOperations.sharing(payment, after: latest, using: &own)
+      }
       if count % 23 == 0, let target = roll < 50 ? earlier : latest.last {
         operation.content = RandomOperations.following(target, using: &own)
       }

@@ -102,7 +102,7 @@ func operation(
   private static let referringCodes: Set<OutcomeCode> = [
     .holdUnknown, .holdCaptured, .holdVoided, .holdExpired, .amountTooPrecise, .aboveHold,
     .paymentUnknown, .aboveRefundable, .holdsFull, .holdsOpen, .belowCaptured, .aboveSpendingLimit,
-    .amountChanged, .operationUnknown,
+    .amountChanged, .operationUnknown, .totalNotReached, .currencyDiffers,
   ]
 
   @Test(arguments: [1, 2, 3] as [UInt64])

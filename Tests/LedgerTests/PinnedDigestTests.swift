@@ -67,7 +67,8 @@ import Testing
     let missing = Set(OutcomeCode.allCases).subtracting(outcomes.map(\.code))
     let later: Set<OutcomeCode> = [
       .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
-      .belowCaptured, .aboveSpendingLimit, .amountChanged, .operationUnknown,
+      .belowCaptured, .aboveSpendingLimit, .amountChanged, .operationUnknown, .totalNotReached,
+      .currencyDiffers,
     ]
     #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)

@@ -10,10 +10,11 @@ import Testing
 @Suite struct SpendingLimitTests {
   private func day(_ text: String) throws -> Day { try #require(Day(text: text.utf8)) }
 
-  private func pair(seed: UInt64) throws -> LedgerAndModel {
+  private func pair(seed: UInt64, level: Int64 = 9) throws -> LedgerAndModel {
     var pair = LedgerAndModel(seed: seed)
     pair.log = LoggedRecords()
-    try pair.apply(records([.policy(PolicyChange(stamp: stamp(), key: .featureLevel, value: 8))]))
+    try pair.apply(
+      records([.policy(PolicyChange(stamp: stamp(), key: .featureLevel, value: level))]))
     try restart(&pair)
     return pair
   }
@@ -62,9 +63,10 @@ import Testing
   }
 
   /// Applies random operations across periods, restarts and wrong clocks.
-  private func world(seed: UInt64) throws -> LedgerAndModel {
-    var pair = try pair(seed: seed)
+  private func world(seed: UInt64, level: Int64 = 9) throws -> LedgerAndModel {
+    var pair = try pair(seed: seed, level: level)
     var batches = RandomBatches(seed: seed)
+    batches.hasWallets = level > 8
     (batches.refers, batches.widens, batches.accountCount) = (true, seed % 4 == 0, 4)
     for _ in 0..<80 {
       let roll = Int.random(in: 0..<20, using: &batches.random)
@@ -93,7 +95,7 @@ import Testing
   @Test func `logs of feature level 8 keep their digests and outcomes`() throws {
     var all = Digest256Hasher()
     for seed in 1...8 as ClosedRange<UInt64> {
-      let pair = try world(seed: seed)
+      let pair = try world(seed: seed, level: 8)
       all.update(pair.ledger.digest)
       all.update(pair.ledger.outcomeHead.root)
     }

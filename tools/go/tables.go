@@ -44,6 +44,8 @@ const (
 	CodeAboveSpendingLimit       = "above_spending_limit"
 	CodeAmountChanged            = "amount_changed"
 	CodeOperationUnknown         = "operation_unknown"
+	CodeTotalNotReached          = "total_not_reached"
+	CodeCurrencyDiffers          = "currency_differs"
 )
 
 // outcomeCodes has the codes by their numbers in receipts.
@@ -84,6 +86,8 @@ var outcomeCodes = map[byte]string{
 	47: "above_spending_limit",
 	48: "amount_changed",
 	49: "operation_unknown",
+	50: "total_not_reached",
+	51: "currency_differs",
 }
 
 // recordKinds has the types of operations by the kinds of their records.
@@ -271,6 +275,14 @@ type Event struct {
 	Operation string `json:"operation,omitzero"`
 
 	SpendingLimit json.RawMessage `json:"spending_limit,omitzero"`
+
+	// The total of a group; absent unless the client sees every leg.
+	Total Amount `json:"total,omitzero"`
+
+	// Whether the leg asked for the rest of its group's total.
+	Rest bool `json:"rest,omitzero"`
+
+	AmountMax Amount `json:"amount_max,omitzero"`
 
 	TransactionID string `json:"transaction_id"`
 

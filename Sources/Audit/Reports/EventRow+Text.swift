@@ -96,7 +96,8 @@ extension CSVLine {
     if row.steps.contains(where: { $0.sender.currency != currency }) { currency = nil }
     let units: Int128? =
       row.steps.isEmpty
-      ? row.moved ?? asked?.minorUnits : row.steps.reduce(0) { $0 + $1.entry.statedUnits }
+      ? row.moved ?? (asked?.rest == nil ? asked?.minorUnits : nil)
+      : row.steps.reduce(0) { $0 + $1.entry.statedUnits }
     if let units, let currency {
       field(Amount.text(minorUnits: units, currency: currency))
     } else {

@@ -107,5 +107,7 @@ extension OperationContent {
   }
 
   /// Whether the operation's record has only the limit of an amount, which the ledger has chosen.
-  package var isBalancing: Bool { members.contains { $0.transfer?.balancing != nil } }
+  package var isBalancing: Bool {
+    total != nil || members.contains { $0.transfer?.balancing != nil }
+  }
 }

@@ -81,6 +81,12 @@ extension LedgerEvent {
   public var operation: String? { source["operation"]?.text }
   /// The field `spending_limit`.
   public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
+  /// The field `total`. The total of a group; absent unless the client sees every leg.
+  public var total: ExactAmount? { source["total"]?.amount }
+  /// The field `rest`. Whether the leg asked for the rest of its group's total.
+  public var isRest: Bool { source["rest"]?.bool == true }
+  /// The field `amount_max`.
+  public var amountMax: ExactAmount? { source["amount_max"]?.amount }
   /// The field `status`.
   public var status: String? { source["status"]?.text }
   /// The field `field`. The field that caused the rejection.

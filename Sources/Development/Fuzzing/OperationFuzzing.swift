@@ -22,11 +22,13 @@ enum OperationFuzzing {
       operation.unstamped.stamped(Samples.stamp(1)) == writer.bytes,
       "an operation has exactly one encoding")
     RecordFuzzing.requireAccepted(writer.bytes)
-    // A response has the amount that moved, so it cannot repeat a request for "all".
+    // A response has the amount that moved, so it cannot repeat a request for "all" or "rest".
     let payments = operation.members.map {
       ($0 as? HoldOperation)?.payment ?? $0 as? PaymentOperation
     }
-    guard !payments.contains(where: { $0?.isAll == true }) else { return }
+    guard operation.content.total == nil, !payments.contains(where: { $0?.isAll == true }) else {
+      return
+    }
     precondition(
       self.operation(text(of: operation)) == operation,
       "an operation written as JSON is accepted as the same operation")

@@ -70,7 +70,9 @@ extension ModelLedger {
   }
 
   mutating func hold(_ hold: HoldOperation) -> Fault? {
+    if let fault = fault(of: hold.rest, in: hold.accounts[0].currency) { return fault }
     let (keys, amount) = (hold.accounts, amount(of: hold.payment))
+    take(amount, in: keys[0].currency, for: hold.rest)
     if let fault = fault(from: keys[0], to: keys[1], amount, isForced: hold.isForced) {
       return fault
     }
@@ -108,10 +110,8 @@ extension ModelLedger {
   /// Returns the requested amount in the minor units of a step's currency, or nil if it has too
   /// many decimals.
   private func requestedUnits(_ amount: DecimalAmount?, of step: Step) -> Int128? {
-    guard let text = amount?.text else { return step.amount - step.used }
-    let decimals = step.accounts[0].currency.exponent
-    guard text.drop(while: { $0 != "." }).count <= decimals + 1 else { return nil }
-    return min(Amount.units(of: text, decimals: decimals) ?? .max, Amount.minorUnitsMax + 1)
+    guard let amount else { return step.amount - step.used }
+    return Self.units(of: amount, in: step.accounts[0].currency)
   }
 
   mutating func adjust(_ change: AdjustHold, _ scope: OperationScope?) -> Fault? {
@@ -142,19 +142,28 @@ extension ModelLedger {
 
   mutating func capture(_ capture: CaptureOperation, _ scope: OperationScope?) -> Fault? {
     if let fault = fault(of: find(capture.hold)?.step, scope),
-      fault.0 == .holdUnknown || !capture.isForced || capture.amount == nil
+      fault.0 == .holdUnknown || !capture.isForced || capture.amount == nil && capture.rest == nil,
+      fault.0 != .holdCaptured || capture.rest == nil
     {
       return fault
     }
-    guard var (id, hold) = find(capture.hold), let moved = requestedUnits(capture.amount, of: hold)
+    guard var (id, hold) = find(capture.hold), var moved = requestedUnits(capture.amount, of: hold)
     else {
       return (.amountTooPrecise, nil)
     }
     let (keys, before) = (hold.accounts, hold.state == .open ? hold.amount - hold.used : 0)
+    if let fault = fault(of: capture.rest, in: keys[0].currency) { return fault }
+    if let asked = units(of: capture.rest, in: keys[0].currency) {
+      moved = capture.isForced ? asked : min(asked, before)
+    }
+    take(moved, in: keys[0].currency, for: capture.rest)
+    // Only a leg that takes nothing can meet a closed account, which has no open hold.
+    for (key, party) in zip(keys, [FaultyField.sender, .receiver]) where moved <= before {
+      if accounts[key]?.status == .closed { return (.accountClosed, party) }
+      if accounts[key]?.status == .frozen, !capture.isForced { return (.accountFrozen, party) }
+    }
     if !capture.isForced {
       if moved > before { return (.aboveHold, nil) }
-      if accounts[keys[0]]?.status == .frozen { return (.accountFrozen, .sender) }
-      if accounts[keys[1]]?.status == .frozen { return (.accountFrozen, .receiver) }
     } else if moved > before {
       if let fault = fault(from: keys[0], to: keys[1], moved - before, isForced: true) {
         return fault
@@ -195,7 +204,7 @@ extension ModelLedger {
 
   mutating func refund(_ refund: RefundOperation, _ scope: OperationScope?) -> Fault? {
     var names = [refund.payment]
-    if refund.payment.member == nil, refund.amount == nil {
+    if refund.payment.member == nil, refund.amount == nil, refund.rest == nil {
       names += (0..<64).reversed().map { StepName(refund.payment.id, member: $0) }
     }
     let originals = names.compactMap(find).filter { $0.step.type != .hold }
@@ -204,11 +213,15 @@ extension ModelLedger {
     var total: Int128 = 0
     for (id, original) in originals {
       var step = original
-      guard let amount = requestedUnits(refund.amount, of: step) else {
+      let currency: Currency = step.accounts[0].currency
+      if let fault = fault(of: refund.rest, in: currency) { return fault }
+      guard var amount = requestedUnits(refund.amount, of: step) else {
         return (.amountTooPrecise, nil)
       }
+      amount = min(amount, units(of: refund.rest, in: currency) ?? amount)
+      take(amount, in: currency, for: refund.rest)
       if amount > step.amount - step.used { return (.aboveRefundable, nil) }
-      if amount == 0 { continue }
+      if amount == 0, refund.rest == nil { continue }
       if let fault = fault(
         from: step.accounts[1], to: step.accounts[0], amount, isForced: refund.isForced,
         isRefund: true)
@@ -220,6 +233,6 @@ extension ModelLedger {
       total += amount
       set(id, step)
     }
-    return total == 0 ? (.aboveRefundable, nil) : nil
+    return total == 0 && refund.rest == nil ? (.aboveRefundable, nil) : nil
   }
 }

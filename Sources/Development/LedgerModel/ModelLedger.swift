@@ -114,6 +114,8 @@ package struct ModelLedger {
   var (today, era): (Int, UInt32) = (0, 0)
   /// The member that is being applied.
   var member: Int?
+  /// The total of the current group, and the postings of its legs that share it.
+  var shared: (total: DecimalAmount, taken: [(currency: Currency, units: Int128)])?
   /// The changes that the current operation has made, so that they can be undone.
   var undo: [Undo] = []
   /// The entries of the current operation.
@@ -222,11 +224,13 @@ package struct ModelLedger {
     case .closePeriod: return close(typed())
     case .annotate: return fault(annotate(typed()))
     case .group:
+      shared = content.total.map { ($0, []) }
       for (place, content) in content.members.enumerated() {
         member = place
         if let fault = apply(content, of: whole) { return fault }
       }
-      return nil
+      member = nil
+      return isTotalReached ? nil : fault(.totalNotReached)
     case .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement, .logProgress,
       .nodeEvent, .access, .expiry, .zone, .restoreMark:
       preconditionFailure("no client sends these")
@@ -297,7 +301,9 @@ package struct ModelLedger {
   }
 
   private mutating func pay(_ payment: PaymentOperation) -> Fault? {
+    if let fault = fault(of: payment.rest, in: payment.sender.currency) { return fault }
     let amount = amount(of: payment)
+    take(amount, in: payment.sender.currency, for: payment.rest)
     if let fault = fault(
       from: payment.sender, to: payment.receiver, amount, isForced: payment.isForced)
     {
@@ -335,7 +341,7 @@ package struct ModelLedger {
       spare = min(spare, now.limit.minorUnits - now.spent)
     }
     let room = (receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
-    let asked = payment.minorUnits
+    let asked: Int128 = units(of: payment.rest, in: payment.sender.currency) ?? payment.minorUnits
     return switch payment.balancing {
     case nil: asked
     case .sender: max(0, min(asked, spare))

@@ -189,7 +189,7 @@ package struct IndexWindow: Sendable {
       if step.original.isEmpty {
         hasher.addTransfer(
           step.sender, step.receiver, step.currency,
-          amount: step.balancing == nil ? step.minorUnits : nil, in: bytes)
+          amount: step.exactUnits, in: bytes)
         if type == .hold { holds.append((step.member, texts)) }
       } else {
         hasher.addOriginal(step.original, in: bytes)

@@ -44,6 +44,8 @@ OUTCOME_CODES: dict[int, str] = {
     47: "above_spending_limit",
     48: "amount_changed",
     49: "operation_unknown",
+    50: "total_not_reached",
+    51: "currency_differs",
 }
 # The types of operations, by the kinds of their records.
 RECORD_KINDS: dict[int, str] = {
@@ -269,6 +271,20 @@ class _OperationFields:
     @property
     def spending_limit(self) -> SpendingLimit | None:
         return optional(self.fields, "spending_limit", SpendingLimit.read)
+
+    @property
+    def total(self) -> Decimal | None:
+        """The total of a group; absent unless the client sees every leg."""
+        return optional(self.fields, "total", exact)
+
+    @property
+    def rest(self) -> bool:
+        """Whether the leg asked for the rest of its group's total."""
+        return bool(self.fields.get("rest"))
+
+    @property
+    def amount_max(self) -> Decimal | None:
+        return optional(self.fields, "amount_max", exact)
 
     @property
     def status(self) -> str:

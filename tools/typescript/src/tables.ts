@@ -67,6 +67,8 @@ export const outcomeCodes = [
   "above_spending_limit",
   "amount_changed",
   "operation_unknown",
+  "total_not_reached",
+  "currency_differs",
 ];
 
 /** The fields that a request of each type may have, besides `type` and `transaction_id`. */
@@ -74,12 +76,14 @@ export const requestFields: Record<string, string | undefined> = {
   open_account: "account currency floor ceiling metadata spending_limit",
   change_account: "account currency floor ceiling state metadata expected_version spending_limit",
   define_currency: "currency decimals",
-  payment: "sender receiver amount currency reference metadata balancing force value_date",
-  hold: "sender receiver amount currency reference metadata balancing force timeout_seconds",
-  capture: "hold member amount final reference metadata force value_date",
+  payment:
+    "sender receiver amount currency reference metadata balancing force amount_max value_date",
+  hold:
+    "sender receiver amount currency reference metadata balancing force amount_max timeout_seconds",
+  capture: "hold member amount final reference metadata force amount_max value_date",
   void: "hold member reference metadata",
-  refund: "payment member amount reference metadata force value_date",
-  group: "operations reference metadata value_date",
+  refund: "payment member amount reference metadata force amount_max value_date",
+  group: "operations reference metadata total value_date",
   check: "account currency entry_count balance_min balance_max available_min available_max",
   close_period: "through unchanged_since",
   adjust_hold: "hold member amount timeout_seconds reference metadata expected_amount force",
@@ -190,6 +194,11 @@ export interface Trial {
   /** The id of the annotated operation. */
   operation?: string;
   spending_limit?: SpendingLimit | null;
+  /** The total of a group; absent unless the client sees every leg. */
+  total?: Decimal;
+  /** Whether the leg asked for the rest of its group's total. */
+  rest?: boolean;
+  amount_max?: Decimal;
   transaction_id: string;
   status?: string;
   /** Either 'applied', or the code of the first rule that the operation breaks. */

@@ -94,8 +94,8 @@ extension DecidedOperation {
     guard entries.isEmpty else { return }
     let legs: [any OperationContent] = operation.members
     for (position, leg) in legs.enumerated() {
-      guard let asked = leg.transfer, asked.balancing == nil else { continue }
-      take(asked.minorUnits, asked.sender.currency, position)
+      guard let asked = leg.transfer, let units = asked.exactUnits else { continue }
+      take(units, asked.sender.currency, position)
     }
     for attempt in attempts {
       let currency: Currency = attempt.sender.currency

@@ -164,6 +164,9 @@ extension Reordering {
     if failure.code == .periodClosed, let day = operation.valueDate {
       return "\(day) is \(isRejected ? "already" : "not yet") closed"
     }
+    if failure.code == .totalNotReached {
+      return "its sources \(isRejected ? "do not cover" : "cover") its total"
+    }
     if failure.code == .aboveSpendingLimit {
       return "the sender's spending limit is \(isRejected ? "already" : "not") used up"
     }

@@ -33,6 +33,9 @@ struct GroupCommand: OperatorCommand {
   @Option(help: "The currency of each --pay that has none; default: USD.")
   var currency: String?
 
+  @Option(help: "The amount that the legs with the amount 'rest' share.")
+  var total: String?
+
   @Option(help: "Free text.")
   var reference: String?
 
@@ -57,6 +60,7 @@ struct GroupCommand: OperatorCommand {
 
   func perform() async throws {
     var body = try file.map(read) ?? ["operations": .array(try pay.map(payment))]
+    if let total { body = body.setting(["total"], to: .string(total)) }
     if let reference { body = body.setting(["reference"], to: .string(reference)) }
     if let pairs = try JSONDocument(metadata: metadata) {
       body = body.setting(["metadata"], to: pairs)

@@ -31,7 +31,7 @@ struct TypedFields {
       Self.warn(ofName: name)
     }
     let names: [String] =
-      ["amount", "expected_amount", "floor", "ceiling"]
+      ["amount", "expected_amount", "floor", "ceiling", "total", RestAmount.capField]
       + CheckOperation.fields.dropFirst().map(\.name)
     for path in names.map({ [$0] }) + [[SpendingLimit.fieldName, "amount"]] {
       let value: JSONDocument? = path.reduce(Optional(operation)) { $0?[$1] }
@@ -41,7 +41,11 @@ struct TypedFields {
       // Mostly the currency does not matter.
       var number = try? amount.number(in: "", mark: mark)
       if number == nil {
-        let (code, decimals) = try await currency(of: operation, original: original)
+        // A total has the currency of the legs that share it.
+        let leg: JSONDocument? = operation["operations"]?.elements?.first {
+          $0["amount"]?.text == RestAmount.word
+        }
+        let (code, decimals) = try await currency(of: leg ?? operation, original: original)
         do { number = try amount.number(in: code, decimals: decimals, mark: mark) } catch {
           throw CommandFailure(.usage, error.message + " Nothing was sent.")
         }

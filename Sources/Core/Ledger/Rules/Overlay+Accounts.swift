@@ -65,7 +65,7 @@ extension Overlay {
         case .balanceMax: sums.balance <= value
         case .availableMin: sums.available >= value
         case .availableMax: sums.available <= value
-        case .sender, .receiver, .through, .expectedAmount: true
+        case .sender, .receiver, .through, .expectedAmount, .total, .amountMax: true
         }
       guard holds else { throw Rejection(.checkFailed, of: field) }
     }

@@ -6,7 +6,7 @@ extension Overlay {
   mutating func hold(
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    let amount = balanced(step, between: parties, over: ledger)
+    let amount = try amount(of: step, between: parties, over: ledger)
     try check(amount, of: step, between: parties, over: ledger)
     guard openHoldCount(over: ledger) < ledger.cluster.policy[.openHoldsMax] else {
       throw Rejection(.holdsFull)
@@ -59,7 +59,11 @@ extension Overlay {
     var hold = try usableHold(step, of: original, over: ledger)
     let parties = parties(of: hold, over: ledger)
     let (currency, remaining) = (slots[parties.sender].currency, hold.remainingUnits)
-    let moved = try asked(step, currency) ?? remaining
+    let shared: Int128? = try rest(for: step, in: currency).map {
+      step.isForced ? $0 : min($0, remaining)
+    }
+    let moved: Int128 = if let shared { shared } else { try asked(step, currency) ?? remaining }
+    take(moved, for: step)
     guard moved <= remaining || step.isForced else { throw Rejection(.aboveHold) }
     try slots[parties.sender].state?.checkOpen(as: .sender, for: step)
     try slots[parties.receiver].state?.checkOpen(as: .receiver, for: step)
@@ -82,7 +86,7 @@ extension Overlay {
   }
 
   /// Returns the hold that a step names. It is open, unless the step is a forced capture with an
-  /// amount.
+  /// amount, or captures have ended it and the step asks for the rest of a total.
   mutating func usableHold(
     _ step: OperationStep, of original: Original?, over ledger: borrowing LedgerState
   ) throws(Rejection) -> StepFacts {
@@ -99,9 +103,10 @@ extension Overlay {
         : scope.mayEndHold(from: payer, to: name(of: receiver, over: ledger))
       guard isAllowed else { throw Rejection(.holdUnknown) }
     }
-    if step.action == .capture, step.isForced, step.part != nil { return hold }
+    if step.action == .capture, step.isForced, step.hasAmount { return hold }
     switch hold.state {
     case .open: return hold
+    case .captured where step.rest != nil: return hold
     case .captured: throw Rejection(.holdCaptured)
     case .voided: throw Rejection(.holdVoided)
     case .expired: throw Rejection(.holdExpired)

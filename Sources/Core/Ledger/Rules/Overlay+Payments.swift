@@ -6,7 +6,7 @@ extension Overlay {
   mutating func pay(
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    let amount = balanced(step, between: parties, over: ledger)
+    let amount = try amount(of: step, between: parties, over: ledger)
     try move(amount, of: step, between: parties, over: ledger)
     // For other payments, a refund reads the amount from the record, and a segment's claims store
     // it in 64 bits.
@@ -26,12 +26,29 @@ extension Overlay {
     post(.payment, amount, between: parties)
   }
 
-  /// Returns the minor units that a payment or a hold asks for, lowered by its balancing.
-  func balanced(_ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState)
-    -> Int128
+  /// Returns the minor units of a payment or a hold, and deducts them from a total that it shares.
+  @inline(__always)
+  mutating func amount(
+    of step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
+  )
+    throws(Rejection) -> Int128
   {
-    guard let balancing = step.balancing else { return step.minorUnits }
-    var most = step.minorUnits
+    guard step.rest != nil, let asked = try rest(for: step, in: step.currency) else {
+      return balanced(step.minorUnits, step.balancing, between: parties, over: ledger)
+    }
+    let amount: Int128 = balanced(asked, step.balancing, between: parties, over: ledger)
+    guard amount <= step.currency.minorUnitsMax else { throw Rejection(.balanceOverflow) }
+    take(amount, for: step)
+    return amount
+  }
+
+  /// Returns the minor units that a payment or a hold asks for, lowered by its balancing.
+  private func balanced(
+    _ asked: Int128, _ balancing: Balancing?, between parties: Pair,
+    over ledger: borrowing LedgerState
+  ) -> Int128 {
+    guard let balancing else { return asked }
+    var most: Int128 = asked
     if balancing != .receiver {
       let from = slots[parties.sender].state ?? AccountState()
       let floor = from.terms.lowest(needsFunds: false) ?? 0
@@ -82,14 +99,18 @@ extension Overlay {
     let receivers = refunded.map { slot(number: $0.receiver, over: ledger) }
     guard !refunded.isEmpty,
       receivers.allSatisfy({ scope?.mayPay(from: name(of: $0, over: ledger)) ?? true })
-    else { throw Rejection(.paymentUnknown) }
+    else { throw Rejection(.paymentUnknown, hints: hints(on: step, of: original, over: ledger)) }
     let entryCount = entries.count
     for var facts in refunded.reversed() {
       let (receiver, sender) = parties(of: facts, over: ledger)
       if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
-      let units = try asked(step, slots[sender].currency) ?? facts.remainingUnits
+      let currency: Currency = slots[sender].currency
+      let shared: Int128? = try rest(for: step, in: currency).map { min($0, facts.remainingUnits) }
+      let units: Int128 =
+        if let shared { shared } else { try asked(step, currency) ?? facts.remainingUnits }
       guard units <= facts.remainingUnits else { throw Rejection(.aboveRefundable) }
-      guard units > 0 else { continue }
+      guard units > 0 || step.rest != nil else { continue }
+      take(units, for: step)
       do { try check(units, of: step, between: (sender, receiver), over: ledger) } catch {
         guard step.originalMember == nil,
           ledger.cluster.policy[.featureLevel] >= FeatureLevel.originalMembers
@@ -121,10 +142,30 @@ extension Overlay {
           minorUnits: stated.minorUnits)
       ]
     }
-    guard step.part == nil else { return [] }
-    return (0..<GroupOperation.memberCountMax)
+    return step.hasAmount ? [] : refundableLegs(of: original, over: ledger)
+  }
+
+  private func refundableLegs(of original: Original, over ledger: borrowing LedgerState)
+    -> [StepFacts]
+  {
+    (0..<GroupOperation.memberCountMax)
       .compactMap { facts(of: original, member: $0, over: ledger) }
       .filter { $0.type != .hold }
+  }
+
+  /// Returns the hint for a partial refund that names no leg, if the client may refund one. It
+  /// asks for no accounts below the level of hints, so that earlier logs keep their claims.
+  private mutating func hints(
+    on step: OperationStep, of original: Original, over ledger: borrowing LedgerState
+  ) -> RejectionHints {
+    guard step.hasAmount, step.originalMember == nil,
+      ledger.cluster.policy[.featureLevel] >= FeatureLevel.rejectionHints
+    else { return [] }
+    for leg in refundableLegs(of: original, over: ledger) {
+      let receiver: Int = slot(number: leg.receiver, over: ledger)
+      if scope?.mayPay(from: name(of: receiver, over: ledger)) ?? true { return .groupWithoutLeg }
+    }
+    return []
   }
 
   /// Returns the amount of a step in the minor units of its original, or nil if it has none.

@@ -28,9 +28,12 @@ extension Overlay {
       do throws(Rejection) { try apply(step, of: event.key, in: records, over: ledger) } catch {
         if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
         throw Rejection(
-          error.code, of: error.faulty, member: member, originalMember: error.originalMember)
+          error.code, of: error.faulty, member: member, originalMember: error.originalMember,
+          hints: ledger.cluster.policy[.featureLevel] >= FeatureLevel.rejectionHints
+            ? error.hints : [])
       }
     }
+    try checkTotal()
   }
 
   /// Applies one step. `key` is the id of the operation that contains it.
@@ -40,6 +43,7 @@ extension Overlay {
   ) throws(Rejection) {
     let step = decoded.stated
     isForced = isForced || step.isForced
+    if step.rest != nil, total == nil { total = SharedTotal(amount: step.total(in: records)) }
     var original: Original?
     if !step.original.isEmpty {
       original =

@@ -54,6 +54,8 @@ struct Overlay: Sendable {
   var closedThrough: Day?
   /// The position of the current member in its group, or nil outside a group.
   var member: Int?
+  /// The total of the current group, from its first leg that shares it.
+  var total: SharedTotal?
   /// The accounts whose holds and payments the current operation may refer to, or nil for all.
   var scope: OperationScope?
 
@@ -66,6 +68,7 @@ struct Overlay: Sendable {
   mutating func reset(for sequence: EventSequence) {
     (self.sequence, member, scope, holdCountChange) = (sequence, nil, nil, 0)
     (closedThrough, isForced) = (nil, false)
+    total = nil
     slots.removeAll(keepingCapacity: true)
     entries.removeAll(keepingCapacity: true)
     steps.removeAll(keepingCapacity: true)

@@ -11,8 +11,9 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   package private(set) var faulty: FaultyField?
   /// The member that a group was rejected for.
   private var member: UInt8?
-  /// See `Rejection.originalMember`.
-  private var originalMember: UInt8?
+  /// 1 + `Rejection.originalMember`, or 0.
+  private var originalMark: UInt8 = 0
+  private var hints: RejectionHints = []
   /// Whether ``word`` is ``movedMinorUnits``, and not ``original``.
   private var hasAmount = false
   private var word: UInt64 = 0
@@ -33,7 +34,8 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
   init(_ rejection: Rejection) {
     self.init(rejection.code)
     (faulty, member) = (rejection.faulty, rejection.member.map { UInt8($0) })
-    originalMember = rejection.originalMember.map { UInt8($0) }
+    originalMark = rejection.originalMember.map { UInt8($0 + 1) } ?? 0
+    hints = rejection.hints
   }
 
   /// An applied event whose amount the ledger chose.
@@ -56,7 +58,7 @@ public struct Outcome: Hashable, Sendable, BitwiseCopyable {
     guard code.isRejection, code != .idReused else { return nil }
     return Rejection(
       code, of: faulty, member: member.map { Int($0) },
-      originalMember: originalMember.map { Int($0) })
+      originalMember: originalMark == 0 ? nil : Int(originalMark) - 1, hints: hints)
   }
 
   /// Whether the payment has been applied, by this event or by the original that it repeats.

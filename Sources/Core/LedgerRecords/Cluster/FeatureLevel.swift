@@ -14,9 +14,10 @@
 /// | 6 | the `webhook-id` of an event names its history; wide amounts; conditions; dates |
 /// | 7 | deduplication by content; the leg at fault in a group's refund; checked closings; cards |
 /// | 8 | restore marks; spending limits; annotations; forced holds; expected totals; `open` |
+/// | 9 | a total that legs share; several spending limits; hints in rejections |
 public enum FeatureLevel {
   /// The level of this version.
-  public static let current: Int64 = 8
+  public static let current: Int64 = 9
 
   /// The level of a log in which no event has set one.
   package static let first: Int64 = 1
@@ -64,6 +65,10 @@ public enum FeatureLevel {
   package static let cardAdvices: Int64 = 8
   /// The level that adds the role `open`.
   package static let openRole: Int64 = 8
+  /// The level that adds the total of a group, and ``RestAmount``.
+  package static let sharedTotals: Int64 = 9
+  /// The level that adds ``Rejection/hints`` to results and snapshots.
+  package static let rejectionHints: Int64 = 9
 
   /// The limits of addresses, names and principals, in ascending order, each with the level that
   /// allows it.

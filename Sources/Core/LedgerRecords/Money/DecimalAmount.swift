@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import PlainText
 
 /// An amount without a currency: digits × 10^scale. Equal amounts have equal parts.
@@ -32,7 +32,7 @@ import PlainText
     guard isPossible else { throw .overLimit(limit: limit) }
   }
 
-  init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
+  package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     digits = try reader.varint128(in: bytes)
     scale = Int8(clamping: try reader.signedVarint(in: bytes))
     guard digits > 0, !digits.isMultiple(of: 10), Self.scales.contains(Int(scale)), isPossible
@@ -81,12 +81,26 @@ import PlainText
     return String(decoding: text + repeatElement(0x30, count: max(scale, 0)), as: UTF8.self)
   }
 
-  /// Writes the member `amount`.
-  func write(to json: inout JSONWriter, as style: AmountStyle) {
-    json.key("amount")
+  /// Writes a member, with the decimals of a currency if that is known and has enough of them.
+  func write(
+    _ name: StaticString = "amount", in currency: Currency? = nil, to json: inout JSONWriter,
+    as style: AmountStyle
+  ) {
+    json.key(name)
+    if let currency, let units = minorUnits(of: currency), units <= Amount.minorUnitsMax {
+      json.amount(units, currency, as: style)
+    } else {
+      json.decimal(text: text, as: style)
+    }
+  }
+}
+
+extension JSONWriter {
+  /// Writes an amount that is given as the text of a JSON number.
+  mutating func decimal(text: String, as style: AmountStyle) {
     switch style {
-    case .number: json.number(verbatim: text)
-    case .text: json.string(text)
+    case .number: number(verbatim: text)
+    case .text: string(text)
     }
   }
 }

@@ -3,12 +3,14 @@ package import PlainText
 
 /// Moves money that a hold has reserved. It checks no limit.
 ///
-/// The record contains: the hold's name with the texts, u8 1 and the amount or u8 0, and a u8 with
-/// bit 0 if it is final, and bit 1 if it is forced.
+/// The record contains: the hold's name with the texts, u8 1 and the amount or u8 2 and a
+/// ``RestAmount`` or u8 0, and a u8 with bit 0 if it is final, and bit 1 if it is forced.
 package struct CaptureOperation {
   package let hold: StepName
   /// The amount to capture, or nil to capture all that remains.
   package var amount: DecimalAmount?
+  /// What the leg asks of its group's total. Invariant: ``amount`` is then nil.
+  package var rest: RestAmount?
   /// Whether the capture releases the rest.
   package var isFinal = true
   /// Whether the capture may take more than remains, and may refer to a hold that has ended.
@@ -32,14 +34,18 @@ extension CaptureOperation: MoneyOperation {
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     hold = try StepName("hold", of: fields)
-    amount = try fields.decimalAmount()
+    rest = try RestAmount(fields)
+    if rest == nil { amount = try fields.decimalAmount() }
     (isFinal, isForced) = (try fields.flag("final") ?? true, try fields.flag("force") ?? false)
     (reference, metadata) = (try fields.reference(), try fields.givenMetadata())
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
     isForced = step.isForced
-    (hold, amount, isFinal) = (StepName(step, in: bytes), step.part, step.isFinal)
+    (hold, amount, isFinal) = (
+      StepName(step, in: bytes), step.rest == nil ? step.part : nil, step.isFinal
+    )
+    rest = RestAmount(step)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
@@ -47,7 +53,9 @@ extension CaptureOperation: MoneyOperation {
     from reader: inout ByteReader, in bytes: borrowing RawSpan
   ) throws(DecodeError) -> OperationStep {
     var step = try StepName.step(.capture, from: &reader, in: bytes)
-    if try reader.isPresent(in: bytes) { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    let form: UInt8 = try reader.choice(upTo: 2, in: bytes)
+    if form == 1 { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    if form == 2 { try RestAmount.read(into: &step, from: &reader, in: bytes) }
     let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
     (step.isFinal, step.isForced) = (flags & 1 != 0, flags & 2 != 0)
     return step
@@ -55,12 +63,15 @@ extension CaptureOperation: MoneyOperation {
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(reference: reference, metadata, into: &writer)
-    writer.optional(amount) { $1.encode(into: &$0) }
+    writer.integer(UInt8(amount != nil ? 1 : rest != nil ? 2 : 0))
+    amount?.encode(into: &writer)
+    rest?.encode(into: &writer)
     writer.integer(UInt8(isFinal ? 1 : 0) | (isForced ? 2 : 0))
   }
 
   package var text: String {
-    "capture \(amount?.text ?? "the rest") of \(hold.text)" + (isFinal ? "" : ", not final")
+    "capture \(amount?.text ?? rest?.text ?? "the rest") of \(hold.text)"
+      + (isFinal ? "" : ", not final")
       + forceText
   }
 
@@ -68,6 +79,7 @@ extension CaptureOperation: MoneyOperation {
     hold.write("hold", to: &json)
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
+    rest?.write(to: &json, shown.steps.first?.sender.currency, as: shown.amounts)
     json.member("final", isFinal)
     json.member(isForced: isForced)
     json.member("reference", utf8: reference)

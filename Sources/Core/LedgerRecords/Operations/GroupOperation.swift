@@ -3,14 +3,15 @@ package import PlainText
 
 /// Applies all of its members or none. Each sees the effects of those before it.
 ///
-/// The record contains: u8 count; each member as u8 kind and its content; u8 1 and the reference,
-/// or u8 0; metadata.
+/// The record contains: u8 count, with bit 7 set if the total follows as a ``DecimalAmount``; each
+/// member as u8 kind and its content; u8 1 and the reference, or u8 0; metadata.
 package struct GroupOperation {
   /// The maximum number of members.
   package static let memberCountMax = 64
   /// The maximum size of a group's content in bytes. The rest of a record's size limit is left for
   /// the envelope.
   static let byteCountMax = 60_000
+  private static let totalFlag: UInt8 = 0x80
   /// The types that a member may have.
   package static let memberTypes = EventKind.allCases.filter(mayBeMember).compactMap(
     \.operationType)
@@ -21,18 +22,24 @@ package struct GroupOperation {
 
   /// 1 to ``memberCountMax`` operations of ``memberTypes``.
   package private(set) var members: [any OperationContent]
+  /// The amount that the legs with a ``RestAmount`` share. Invariant: it is nil if there are none.
+  package private(set) var total: DecimalAmount?
   /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
   /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
-  package init(_ members: [any OperationContent]) { self.members = members }
+  package init(_ members: [any OperationContent], total: DecimalAmount? = nil) {
+    precondition((total != nil) == members.contains { $0.rest != nil })
+    self.members = members
+    self.total = total
+  }
 }
 
 extension GroupOperation: OperationContent {
   package static var kind: EventKind { .group }
   package static var name: String { "group" }
-  package static let fieldNames = ["operations", "reference", "metadata"]
+  package static let fieldNames = ["operations", "reference", "metadata", "total"]
   package var accounts: [AccountKey] { members.flatMap(\.accounts) }
   package var rights: [OperationRight] { members.flatMap(\.rights) }
   package var references: [OperationReference] { members.flatMap(\.references) }
@@ -56,6 +63,8 @@ extension GroupOperation: OperationContent {
         return try member.content(of: RequestType.members, rules: rules)
       } catch { throw .member(place, error) }
     }
+    total = try fields.decimal("total")
+    try checkTotal(rules)
     reference = try fields.reference()
     metadata = try fields.givenMetadata()
     // A record is shorter than its JSON.
@@ -67,11 +76,37 @@ extension GroupOperation: OperationContent {
     }
   }
 
+  /// Checks that the total and the legs need each other, and that new money stays within the
+  /// node's maximum amount. Only the ledger knows the currency of a capture or a refund.
+  private func checkTotal(_ rules: PaymentRules) throws(OperationError) {
+    let shared: [any OperationContent] = members.filter { $0.rest != nil }
+    guard let total else {
+      guard !shared.isEmpty else { return }
+      throw .field(
+        "total", fault: "missing",
+        sentence: #"Field total is missing; a leg with the amount "rest" needs it"#)
+    }
+    guard !shared.isEmpty else {
+      throw .invalid("total", #"absent unless a leg has the amount "rest""#)
+    }
+    for currency in shared.compactMap(\.transfer?.sender.currency) {
+      let limit: Int128 = rules.amountLimit(currency)
+      guard total.wholeMinorUnits(of: currency) > limit else { continue }
+      throw .amount(
+        field: "total", fault: "too_large",
+        sentence: "Field total must be at most "
+          + "\(Amount.text(minorUnits: limit, currency: currency)) \(currency.code), like an amount"
+      )
+    }
+  }
+
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     var members: [any OperationContent] = []
-    let texts = try Self.read(&reader, in: bytes) { type, _, reader throws(DecodeError) in
+    let texts = try Self.read(&reader, in: bytes) { type, _, _, reader throws(DecodeError) in
       members.append(try type.init(from: &reader, in: bytes))
+      return members.last?.rest != nil
     }
+    total = texts.total
     (self.members, reference) = (members, texts.reference.text(in: bytes))
     metadata = Metadata(texts.metadata, in: bytes)
   }
@@ -87,37 +122,50 @@ extension GroupOperation: OperationContent {
   static func readStepsAndTexts(
     from reader: inout ByteReader, in bytes: borrowing RawSpan, _ take: (OperationStep) -> Void
   ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {
-    try read(&reader, in: bytes) { type, place, reader throws(DecodeError) in
+    let texts = try read(&reader, in: bytes) { type, place, total, reader throws(DecodeError) in
+      var isRest: Bool = false
       try type.readSteps(from: &reader, in: bytes) { step in
         var step = step
         step.member = place
+        isRest = step.rest != nil
+        if isRest { step.content = total }
         take(step)
       }
+      return isRest
     }
+    return (texts.reference, texts.metadata)
   }
 
-  /// Reads a group. `member` reads the content of each member, and gets its position.
+  /// Reads a group. `member` reads the content of each member, and gets its position and that of
+  /// the total. It returns whether the member has a ``RestAmount``.
   private static func read(
     _ reader: inout ByteReader, in bytes: borrowing RawSpan,
-    member: (any OperationContent.Type, UInt8, inout ByteReader) throws(DecodeError) -> Void
-  ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange) {
+    member: (any OperationContent.Type, UInt8, RecordRange, inout ByteReader) throws(DecodeError) ->
+      Bool
+  ) throws(DecodeError) -> (reference: RecordRange, metadata: RecordRange, total: DecimalAmount?) {
     let start = reader.offset
-    let count = try reader.choice(upTo: UInt8(memberCountMax), in: bytes)
+    let first: UInt8 = try reader.integer(UInt8.self, in: bytes)
+    let count: UInt8 = first & ~totalFlag
+    guard count <= memberCountMax else { throw .invalidField("operation.choice", offset: start) }
+    let total: DecimalAmount? = first == count ? nil : try DecimalAmount(from: &reader, in: bytes)
+    let totalRange = RecordRange(start + 1..<reader.offset)
+    var hasRest: Bool = false
     for place in 0..<count {
       guard let kind = EventKind(rawValue: try reader.integer(UInt8.self, in: bytes)),
         mayBeMember(kind), let type = kind.operationType
       else { throw .invalidField("operation.member", offset: reader.offset - 1) }
-      try member(type, place, &reader)
+      if try member(type, place, totalRange, &reader) { hasRest = true }
     }
     let texts = (try reader.reference(in: bytes), try Metadata.check(&reader, in: bytes))
-    guard count > 0, reader.offset - start <= byteCountMax else {
+    guard count > 0, hasRest == (total != nil), reader.offset - start <= byteCountMax else {
       throw .invalidField("operation.group", offset: start)
     }
-    return texts
+    return (texts.0, texts.1, total)
   }
 
   package func encode(into writer: inout ByteWriter) {
-    writer.integer(UInt8(members.count))
+    writer.integer(UInt8(members.count) | (total == nil ? 0 : Self.totalFlag))
+    total?.encode(into: &writer)
     for member in members {
       writer.integer(type(of: member).kind.rawValue)
       member.encode(into: &writer)
@@ -126,7 +174,10 @@ extension GroupOperation: OperationContent {
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
-  package var text: String { "group: " + members.map(\.text).joined(separator: "; ") }
+  package var text: String {
+    "group\(total.map { " with a total of \($0.text)" } ?? ""): "
+      + members.map(\.text).joined(separator: "; ")
+  }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("operations", list: members.indices) { json, place in
@@ -137,8 +188,18 @@ extension GroupOperation: OperationContent {
         members[place].write(to: &$0, ShownFields(shown.amounts, steps: steps))
       }
     }
+    // With the visible legs, the total would disclose what the hidden ones took.
+    if shown.hiddenMembers.isEmpty {
+      total?.write("total", in: totalCurrency(shown), to: &json, as: shown.amounts)
+    }
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)
+  }
+
+  private func totalCurrency(_ shown: ShownFields) -> Currency? {
+    guard let first = members.firstIndex(where: { $0.rest != nil }) else { return nil }
+    let step: NamedEntry? = shown.steps.first { $0.entry.step?.member == first }
+    return (members[first].transfer?.sender ?? step?.sender)?.currency
   }
 
   package static var samples: [GroupOperation] {
@@ -148,6 +209,15 @@ extension GroupOperation: OperationContent {
     var all = GroupOperation(memberTypes.flatMap { samples($0) })
     (all.reference, all.metadata) = (Array("order".utf8), Metadata.sample)
     let fee = PaymentOperation.samples[1].limited(to: 0)
-    return [GroupOperation([PaymentOperation.samples[0], fee]), all]
+    let total = DecimalAmount(minorUnits: 8000, decimals: 2)
+    var capture: CaptureOperation = CaptureOperation.samples[0]
+    capture.rest = .nothing
+    var refund: RefundOperation = RefundOperation.samples[0]
+    refund.rest = .atMost(total)
+    let paid: PaymentOperation = PaymentOperation.samples[0].asking(.atMost(total))
+    let shared: [any OperationContent] = [paid, HoldOperation(fee.asking(.whole)), capture, refund]
+    return [
+      GroupOperation([PaymentOperation.samples[0], fee]), all, GroupOperation(shared, total: total),
+    ]
   }
 }

@@ -25,6 +25,7 @@ extension HoldOperation: MoneyOperation {
   package static var name: String { StepType.hold.name }
   package static let fieldNames = PaymentOperation.fieldNames + ["timeout_seconds"]
   package var transfer: PaymentOperation? { payment }
+  package var rest: RestAmount? { payment.rest }
   package var isForced: Bool { payment.isForced }
   package var accounts: [AccountKey] { payment.accounts }
   package var rights: [OperationRight] { payment.rights }

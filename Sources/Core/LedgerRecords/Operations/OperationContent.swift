@@ -52,6 +52,10 @@ package protocol OperationContent: Hashable, Sendable {
   var transfer: PaymentOperation? { get }
   /// The amount that a capture, a refund or an adjustment asks for, if the request has one.
   var amount: DecimalAmount? { get }
+  /// What a leg asks of its group's total, or nil if it has an amount of its own.
+  var rest: RestAmount? { get }
+  /// The total that the legs of a group share.
+  var total: DecimalAmount? { get }
   /// Whether the operation sets or removes a spending limit.
   var setsSpendingLimit: Bool { get }
   /// The operation, if it is an annotation.
@@ -87,12 +91,19 @@ extension OperationContent {
   package var asPayment: PaymentOperation? { nil }
   package var transfer: PaymentOperation? { asPayment }
   package var amount: DecimalAmount? { nil }
+  package var rest: RestAmount? { nil }
+  package var total: DecimalAmount? { nil }
   package var setsSpendingLimit: Bool { false }
   package var annotation: Annotation? { nil }
   package var closing: ClosePeriod? { nil }
   package var definedCurrency: Currency? { nil }
   package var members: [any OperationContent] { [self] }
   package var stepCountMax: Int { 1 }
+
+  /// The fields that a leg may have besides ``fieldNames``.
+  package static var legFieldNames: [String] {
+    [.detailedPayment, .hold, .capture, .refund].contains(kind) ? [RestAmount.capField] : []
+  }
 
   /// The suffix that ``text`` has if the operation is forced.
   package var forceText: String { isForced ? ", forced" : "" }

@@ -8,6 +8,8 @@ package enum OperationError: Error, Hashable, Sendable {
   case notObject(noun: String)
   /// A field is wrong. The code is the field's name and `fault`.
   case field(String, fault: String, sentence: String)
+  /// A field other than `amount` has a fault of amounts, and gets the code that `amount` would.
+  case amount(field: String, fault: String, sentence: String)
   /// The operation has no field of this name.
   case unknownField(String, sentence: String)
   /// A field is wrong, with one of the errors that all payment endpoints share.

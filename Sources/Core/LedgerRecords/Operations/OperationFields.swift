@@ -289,19 +289,26 @@ package struct OperationFields: Sendable {
 
   /// Returns the field `amount` of an operation that names no currency, or nil if it is absent or
   /// null.
-  func decimalAmount() throws(OperationError) -> DecimalAmount? {
-    guard let value = given("amount") else { return nil }
+  func decimalAmount() throws(OperationError) -> DecimalAmount? { try decimal("amount") }
+
+  /// Returns a positive amount without a currency, or nil if it is absent or null. `least` is the
+  /// lower limit that an error names.
+  func decimal(_ name: String, least: String = "above 0") throws(OperationError) -> DecimalAmount? {
+    guard let value = given(name) else { return nil }
     do { return try DecimalAmount(value.digits ?? []) } catch {
       switch error {
-      case .notANumber: throw .payment(.amountNotANumber)
-      case .zero, .negative: throw .payment(.amountNotPositive)
+      case .notANumber where name == "amount": throw .payment(.amountNotANumber)
+      case .zero where name == "amount", .negative where name == "amount":
+        throw .payment(.amountNotPositive)
+      case .notANumber, .zero, .negative: throw .invalid(name, "an amount that is \(least)")
       case .tooManyDecimals:
-        throw .field(
-          "amount", fault: "too_precise",
-          sentence: "Field amount has more decimals than any currency")
+        throw .amount(
+          field: name, fault: "too_precise",
+          sentence: "Field \(name) has more decimals than any currency")
       case .overLimit:
-        throw .field(
-          "amount", fault: "too_large", sentence: "Field amount must be at most 10^30 minor units")
+        throw .amount(
+          field: name, fault: "too_large",
+          sentence: "Field \(name) must be at most 10^30 minor units")
       }
     }
   }

@@ -12,12 +12,15 @@ import Bytes
   /// The amount of a payment or a hold in minor units, which is the maximum if it uses balancing.
   /// For a step without entries, it is the largest magnitude of its limits.
   package var minorUnits: Int128 = 0
-  /// The amount of a capture or a refund, or nil for all that remains. Also a hold's new total.
+  /// The amount of a capture or a refund, or nil for all that remains. Also a hold's new total,
+  /// and the `amount_max` of a ``rest`` leg.
   @usableFromInline package var part: DecimalAmount?
   @usableFromInline package let action: Action
   package var balancing: Balancing?
   /// Whether the client asked for `"all"`.
   package var isAll = false
+  /// The form of the amount, if the leg asks for the rest of its group's total.
+  package var rest: RestAmount.Form?
   /// Whether a capture releases the rest.
   package var isFinal = true
   package var isForced: Bool = false
@@ -43,7 +46,7 @@ import Bytes
   /// The position of the reference, which is empty if there is none.
   package var reference = RecordRange(), metadata = RecordRange()
   /// The step's whole part of the record, if it makes no entries. An adjustment has its
-  /// ``ExpectedTotal`` here, if the request has one.
+  /// ``ExpectedTotal`` here, if the request has one, and a ``rest`` leg its group's total.
   package var content = RecordRange()
 
   package init(_ action: Action) { self.action = action }
@@ -70,6 +73,7 @@ import Bytes
 
   /// The lowest level of the log at which the step may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
+    if rest != nil { return FeatureLevel.sharedTotals }
     if setsSpendingLimit { return FeatureLevel.spendingLimits }
     if action == .hold || action == .adjustHold, isForced || !content.isEmpty {
       return FeatureLevel.cardAdvices
@@ -99,7 +103,22 @@ import Bytes
   /// The maximum number of steps with entries that the step can make. A refund may name a whole
   /// group.
   package var countMax: Int {
-    action == .refund && originalMember == nil && part == nil ? GroupOperation.memberCountMax : 1
+    action == .refund && originalMember == nil && !hasAmount ? GroupOperation.memberCountMax : 1
+  }
+
+  /// Whether a capture or a refund states how much it takes.
+  package var hasAmount: Bool { part != nil || rest != nil }
+
+  /// The minor units of a payment or a hold, or nil if the ledger decides them.
+  package var exactUnits: Int128? { balancing == nil && rest == nil ? minorUnits : nil }
+
+  /// Decodes the total of a ``rest`` leg's group.
+  package func total(in bytes: borrowing RawSpan) -> DecimalAmount {
+    var reader = ByteReader(content.range)
+    guard rest != nil, let total = try? DecimalAmount(from: &reader, in: bytes) else {
+      preconditionFailure("the step was read from these bytes")
+    }
+    return total
   }
 
   /// Decodes ``content``.

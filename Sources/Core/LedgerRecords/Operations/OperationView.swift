@@ -112,7 +112,8 @@ private struct StepSurvey {
   private let kind: EventKind
   private let isDated: Bool
   private(set) var asksForAll: Bool = false
-  /// False for a payment that must be written as a plain one, or that has no amount.
+  /// False for a payment that must be written as a plain one, or that has no amount, and for a
+  /// ``RestAmount`` outside a group.
   private(set) var isValid: Bool = true
   private(set) var level: Int64
 
@@ -123,6 +124,7 @@ private struct StepSurvey {
 
   mutating func add(_ step: OperationStep) {
     (asksForAll, level) = (asksForAll || step.isAll, max(level, step.featureLevel))
+    if step.rest != nil, kind != .group { isValid = false }
     guard kind == .detailedPayment else { return }
     let isPlain: Bool =
       step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)

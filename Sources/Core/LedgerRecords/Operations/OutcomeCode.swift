@@ -75,6 +75,10 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// No applied operation that moves or reserves money has the id, or the client may not annotate
   /// it.
   case operationUnknown = 49
+  /// The legs of a group have left something of its total.
+  case totalNotReached = 50
+  /// The legs that share a group's total have different currencies.
+  case currencyDiffers = 51
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -119,6 +123,8 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .aboveSpendingLimit: "above_spending_limit"
     case .amountChanged: "amount_changed"
     case .operationUnknown: "operation_unknown"
+    case .totalNotReached: "total_not_reached"
+    case .currencyDiffers: "currency_differs"
     }
   }
 }

@@ -25,9 +25,10 @@ package enum Balancing: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 ///
 /// A narrow one without balancing, force and metadata has the record of ``Payment``. Otherwise:
 /// currency, sender, receiver, varint amount, u8 balancing (0: none, 4: forced instead), u8 1 if
-/// all was asked for, u8 1 and the reference or u8 0, metadata.
+/// all was asked for or u8 2 and a ``RestAmount``, u8 1 and the reference or u8 0, metadata.
 package struct PaymentOperation {
   private static let forcedMark: UInt8 = 4
+  private static let restMark: UInt8 = 2
 
   /// The account that pays.
   package let sender: AccountKey
@@ -44,6 +45,8 @@ package struct PaymentOperation {
   package var isForced: Bool = false
   /// Whether the client asked for `"all"`. The amount is then the receiving node's limit.
   package private(set) var isAll = false
+  /// What the leg asks of its group's total. Invariant: ``minorUnits`` is then 0.
+  package private(set) var rest: RestAmount?
   /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
@@ -57,6 +60,18 @@ package struct PaymentOperation {
   package func limited(to units: Int128) -> PaymentOperation {
     PaymentOperation(sender: sender, receiver: receiver, minorUnits: min(minorUnits, units))
   }
+
+  /// Returns the same payment as a leg that asks for the rest of its group's total.
+  package func asking(_ rest: RestAmount) -> PaymentOperation {
+    var leg: PaymentOperation = self
+    leg.minorUnits = 0
+    leg.isAll = false
+    leg.rest = rest
+    return leg
+  }
+
+  /// The amount in minor units, or nil if the ledger decides it.
+  package var exactUnits: Int128? { balancing == nil && rest == nil ? minorUnits : nil }
 
   /// Creates the operation of a plain payment.
   package init(_ draft: PaymentDraft) {
@@ -100,9 +115,11 @@ extension PaymentOperation: MoneyOperation {
       throw .invalid("amount", "a number; \"all\" needs the field balancing")
     }
     var amount = fields.given("amount").map { $0.digits ?? [] }
+    let rest: RestAmount? = try RestAmount(fields)
     let isZero =
-      fields.isMember && fields.word("type") == FieldName(Self.name)
-      && amount.map { Amount.isZero($0.span.bytes) } == true
+      rest != nil
+      || fields.isMember && fields.word("type") == FieldName(Self.name)
+        && amount.map { Amount.isZero($0.span.bytes) } == true
     if isAll || isZero {
       let currency = try fields.currency(rules: rules)
       amount = Amount.formatted(
@@ -122,6 +139,7 @@ extension PaymentOperation: MoneyOperation {
     isForced = try fields.flag("force") ?? false
     guard !isForced || balancing == nil else { throw .invalid("force", "false with balancing") }
     if isZero { minorUnits = 0 }
+    self.rest = rest
     metadata = try fields.givenMetadata()
   }
 
@@ -142,11 +160,13 @@ extension PaymentOperation: MoneyOperation {
     step.minorUnits = try reader.varint128(in: bytes)
     let mark: UInt8 = try reader.choice(upTo: forcedMark, in: bytes)
     (step.balancing, step.isForced) = (Balancing(rawValue: mark), mark == forcedMark)
-    step.isAll = try reader.isPresent(in: bytes)
+    let form: UInt8 = try reader.choice(upTo: restMark, in: bytes)
+    step.isAll = form == 1
+    if form == restMark { try RestAmount.read(into: &step, from: &reader, in: bytes) }
     step.reference = try reader.reference(in: bytes)
     step.metadata = try Metadata.check(&reader, in: bytes)
     let least: Int128 = action == .pay && !step.isAll ? 0 : 1
-    guard (least...Amount.minorUnitsMax).contains(step.minorUnits),
+    guard (step.rest == nil ? least...Amount.minorUnitsMax : 0...0).contains(step.minorUnits),
       step.balancing != nil || !step.isAll
     else { throw .invalidField("operation.payment", offset: start) }
     return step
@@ -157,6 +177,7 @@ extension PaymentOperation: MoneyOperation {
     sender = AccountKey(name: step.sender.array(in: bytes), currency: step.currency)
     receiver = AccountKey(name: step.receiver.array(in: bytes), currency: step.currency)
     isForced = step.isForced
+    rest = RestAmount(step)
     (minorUnits, balancing, isAll) = (step.minorUnits, step.balancing, step.isAll)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
@@ -166,7 +187,8 @@ extension PaymentOperation: MoneyOperation {
     writer.text(receiver.name)
     writer.varint128(minorUnits)
     writer.integer(isForced ? Self.forcedMark : balancing?.rawValue ?? 0)
-    writer.integer(UInt8(isAll ? 1 : 0))
+    writer.integer(rest != nil ? Self.restMark : isAll ? 1 : 0)
+    rest?.encode(into: &writer)
     writer.optional(reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
   }
@@ -179,7 +201,8 @@ extension PaymentOperation: MoneyOperation {
   }
 
   package var text: String {
-    let amount = Amount.text(minorUnits: minorUnits, currency: sender.currency)
+    let amount: String =
+      rest.map { $0.text + " in" } ?? Amount.text(minorUnits: minorUnits, currency: sender.currency)
     return "\(ReportText.safe(sender.name)) pays \(ReportText.safe(receiver.name)) "
       + (balancing == nil ? "" : "at most ") + "\(amount) \(sender.currency.code)" + forceText
   }
@@ -187,8 +210,11 @@ extension PaymentOperation: MoneyOperation {
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("sender", utf8: sender.name)
     json.member("receiver", utf8: receiver.name)
-    json.key("amount")
-    json.amount(shown.moved ?? minorUnits, sender.currency, as: shown.amounts)
+    if rest == nil || shown.moved != nil {
+      json.key("amount")
+      json.amount(shown.moved ?? minorUnits, sender.currency, as: shown.amounts)
+    }
+    rest?.write(to: &json, sender.currency, as: shown.amounts)
     json.key("currency")
     json.string(sender.currency.appendCode)
     json.member("reference", utf8: reference)

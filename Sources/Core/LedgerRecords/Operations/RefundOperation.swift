@@ -5,12 +5,15 @@ package import PlainText
 /// refunds of one original together never exceed it.
 ///
 /// The record contains: the original's name with the metadata; the amount and the reference, each
-/// after u8 1, or u8 0. Bit 1 of the amount's u8 is set if it is forced.
+/// after u8 1, or u8 0. Bit 1 of the amount's u8 is set if it is forced, and bit 2 if a
+/// ``RestAmount`` follows instead of the amount.
 package struct RefundOperation {
   /// The payment, capture or group to refund.
   package let payment: StepName
   /// The amount to refund, or nil to refund all that remains.
   package var amount: DecimalAmount?
+  /// What the leg asks of its group's total. Invariant: ``amount`` is then nil.
+  package var rest: RestAmount?
   package var isForced: Bool = false
   /// The client's free text, which is nil rather than empty.
   package var reference: [UInt8]?
@@ -30,17 +33,22 @@ extension RefundOperation: MoneyOperation {
   /// A refund that specifies neither a leg nor an amount may refund a whole group, with one step
   /// for each leg.
   package var stepCountMax: Int {
-    payment.member == nil && amount == nil ? GroupOperation.memberCountMax : 1
+    payment.member == nil && amount == nil && rest == nil ? GroupOperation.memberCountMax : 1
   }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
     payment = try StepName("payment", of: fields)
-    (amount, reference) = (try fields.decimalAmount(), try fields.reference())
+    rest = try RestAmount(fields)
+    if rest == nil { amount = try fields.decimalAmount() }
+    reference = try fields.reference()
     (metadata, isForced) = (try fields.givenMetadata(), try fields.flag("force") ?? false)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
-    (payment, amount, isForced) = (StepName(step, in: bytes), step.part, step.isForced)
+    (payment, amount, isForced) = (
+      StepName(step, in: bytes), step.rest == nil ? step.part : nil, step.isForced
+    )
+    rest = RestAmount(step)
     (reference, metadata) = (step.reference.text(in: bytes), Metadata(step.metadata, in: bytes))
   }
 
@@ -51,26 +59,32 @@ extension RefundOperation: MoneyOperation {
     guard step.reference.isEmpty else {
       throw .invalidField("operation.refund", offset: reader.offset)
     }
-    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    let flags: UInt8 = try reader.choice(upTo: 6, in: bytes)
+    guard flags != 5 else { throw .invalidField("operation.refund", offset: reader.offset - 1) }
     step.isForced = flags & 2 != 0
     if flags & 1 != 0 { step.part = try DecimalAmount(from: &reader, in: bytes) }
+    if flags & 4 != 0 { try RestAmount.read(into: &step, from: &reader, in: bytes) }
     step.reference = try reader.reference(in: bytes)
     return step
   }
 
   package func encode(into writer: inout ByteWriter) {
     payment.encode(reference: nil, metadata, into: &writer)
-    writer.integer(UInt8(amount == nil ? 0 : 1) | (isForced ? 2 : 0))
+    writer.integer(UInt8(amount == nil ? 0 : 1) | (isForced ? 2 : 0) | (rest == nil ? 0 : 4))
     amount?.encode(into: &writer)
+    rest?.encode(into: &writer)
     writer.optional(reference) { $0.text($1) }
   }
 
-  package var text: String { "refund \(amount?.text ?? "the rest") of \(payment.text)" + forceText }
+  package var text: String {
+    "refund \(amount?.text ?? rest?.text ?? "the rest") of \(payment.text)" + forceText
+  }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     payment.write("payment", to: &json)
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
+    rest?.write(to: &json, shown.steps.first?.sender.currency, as: shown.amounts)
     json.member(isForced: isForced)
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)

@@ -5,7 +5,7 @@ import PlainText
 package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
   case sender = 1
   case receiver, entryCount, balanceMin, balanceMax, availableMin, availableMax
-  case through, expectedAmount
+  case through, expectedAmount, total, amountMax
 
   /// The field's name in requests.
   package var name: String {
@@ -19,8 +19,20 @@ package enum FaultyField: UInt8, Sendable, BitwiseCopyable {
     case .availableMax: "available_max"
     case .through: "through"
     case .expectedAmount: "expected_amount"
+    case .total: "total"
+    case .amountMax: RestAmount.capField
     }
   }
+}
+
+/// Details that only make the message of a rejection clearer. Results files store the raw value.
+package struct RejectionHints: OptionSet, Hashable, Sendable, BitwiseCopyable {
+  package let rawValue: UInt8
+
+  package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+  /// A refund with an amount has named a group, but none of its legs.
+  package static var groupWithoutLeg: RejectionHints { RejectionHints(rawValue: 1) }
 }
 
 /// Why the ledger does not apply an operation.
@@ -34,13 +46,16 @@ package struct Rejection: Error, Hashable, Sendable {
   /// If a whole group is refunded: the position of its member that cannot be returned. It only
   /// explains the rejection, so it is not signed and does not count in comparisons.
   package private(set) var originalMember: Int?
+  /// Further details, which are likewise not signed and not compared.
+  package private(set) var hints: RejectionHints
 
   package init(
     _ code: OutcomeCode, of faulty: FaultyField? = nil, member: Int? = nil,
-    originalMember: Int? = nil
+    originalMember: Int? = nil, hints: RejectionHints = []
   ) {
     (self.code, self.faulty, self.member) = (code, faulty, member)
     self.originalMember = originalMember
+    self.hints = hints
   }
 
   package static func == (left: Rejection, right: Rejection) -> Bool { left.word == right.word }
@@ -50,12 +65,16 @@ package struct Rejection: Error, Hashable, Sendable {
   /// Reads ``storedWord``. Returns nil if it has no code.
   package init?(storedWord: Int64) {
     self.init(word: storedWord & 0xffff_ffff)
-    originalMember = storedWord >> 32 > 0 ? Int(storedWord >> 32) - 1 : nil
+    let mark = UInt8(truncatingIfNeeded: storedWord >> 32)
+    originalMember = mark > 0 ? Int(mark) - 1 : nil
+    hints = RejectionHints(rawValue: UInt8(truncatingIfNeeded: storedWord >> 40))
   }
 
-  /// The rejection as results files store it: ``word``, and from bit 32 on 1 + ``originalMember``
-  /// or 0.
-  package var storedWord: Int64 { word | Int64(originalMember.map { $0 + 1 } ?? 0) << 32 }
+  /// The rejection as results files store it: ``word``, from bit 32 on 1 + ``originalMember``
+  /// or 0, and from bit 40 on the ``hints``.
+  package var storedWord: Int64 {
+    word | Int64(originalMember.map { $0 + 1 } ?? 0) << 32 | Int64(hints.rawValue) << 40
+  }
 
   /// Reads ``word``. Returns nil if it has no code.
   package init?(word: Int64) {
@@ -90,6 +109,7 @@ package struct Rejection: Error, Hashable, Sendable {
   /// other rules.
   package var foundReferenceCount: Int {
     if code == .periodClosed || code == .idReused { return 0 }
+    if code == .totalNotReached { return GroupOperation.memberCountMax }
     return (member ?? 0) + (isOfUnknownReference ? 0 : 1)
   }
 
@@ -101,8 +121,10 @@ package struct Rejection: Error, Hashable, Sendable {
   /// Returns the account at fault, if the operation itself names it.
   package func account(in operation: ClientOperation) -> AccountKey? {
     let named = operation.members.dropFirst(member ?? 0).first?.accounts ?? []
-    if [.accountsFull, .holdsFull, .exponentMismatch, .currenciesFull, .periodClosed].contains(code)
-    {
+    if [
+      .accountsFull, .holdsFull, .exponentMismatch, .currenciesFull, .periodClosed,
+      .totalNotReached, .currencyDiffers,
+    ].contains(code) {
       return nil
     }
     return named.count == 1 || party == .sender ? named.first : party == nil ? nil : named.last
@@ -125,6 +147,9 @@ package struct Rejection: Error, Hashable, Sendable {
     case .accountExists: "change it instead"
     case .aboveSpendingLimit: "raise the limit, or wait until it resets"
     case .versionDiffers, .checkFailed, .amountChanged: "read it again"
+    case .paymentUnknown where hints.contains(.groupWithoutLeg):
+      "specify member, or leave out the amount to refund the whole group"
+    case .totalNotReached: "add money to a source, or add a leg"
     case .holdUnknown, .paymentUnknown: "for a leg of a group, also specify member"
     case .holdCaptured: "refund the capture, or make a new hold"
     case .holdVoided, .holdExpired: "make a new hold, or force a capture with an amount"
@@ -138,7 +163,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .periodChanged: "review them, and close with a new id"
     case .applied, .duplicate, .noted, .idReused, .balanceOverflow, .sameAccount, .exponentMismatch,
       .accountFrozen, .accountClosed, .aboveCeiling, .balanceNotZero, .currencyExists,
-      .amountTooPrecise, .aboveRefundable, .holdsFull, .currenciesFull, .operationUnknown:
+      .amountTooPrecise, .aboveRefundable, .holdsFull, .currenciesFull, .operationUnknown,
+      .currencyDiffers:
       nil
     }
   }
@@ -171,6 +197,12 @@ package struct Rejection: Error, Hashable, Sendable {
     case .holdCaptured: ("hold", "a capture has ended the hold")
     case .holdVoided: ("hold", "the hold was voided")
     case .holdExpired: ("hold", "the hold has expired")
+    case .amountTooPrecise where faulty == .total || faulty == .amountMax:
+      ("amount", "\(faulty?.name ?? "") has more decimals than the currency of the leg")
+    case .totalNotReached: ("total", "the legs together cannot take the whole total")
+    case .currencyDiffers: ("currency", "an earlier leg that shares the total has another currency")
+    case .paymentUnknown where hints.contains(.groupWithoutLeg):
+      ("member", "this id is that of a group, and a partial refund must name one of its legs")
     case .amountTooPrecise:
       (
         "amount",

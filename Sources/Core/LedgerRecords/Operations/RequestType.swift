@@ -32,7 +32,7 @@ final class RequestType: Sendable {
     RequestType($0, ($0.kind.isDatable ? ["value_date"] : []) + ["transaction_id"])
   }
   /// The types of a group's members.
-  static let members = GroupOperation.memberTypes.map { RequestType($0, []) }
+  static let members = GroupOperation.memberTypes.map { RequestType($0, $0.legFieldNames) }
 
   let type: any OperationContent.Type
   /// The value of `type` in requests.

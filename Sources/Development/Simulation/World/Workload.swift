@@ -111,6 +111,9 @@ struct Workload {
       if variant == 4, let target = earlier.randomElement(using: &own) {
         request.content = RandomOperations.following(target, using: &own)
       }
+      if variant == 5 || variant == 6 {
+        request.content = RandomOperations.sharing(draft, after: earlier, using: &own)
+      }
       if variant > 10 {
         request = RandomOperations.dated(request, today: Self.today, zones: Self.zones, using: &own)
       }

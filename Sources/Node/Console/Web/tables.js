@@ -64,6 +64,8 @@ export const outcomeCodes = [
   "above_spending_limit",
   "amount_changed",
   "operation_unknown",
+  "total_not_reached",
+  "currency_differs",
 ];
 
 /** @typedef {string} Decimal */

@@ -67,6 +67,9 @@ extension APISchema {
       "unchanged_since?": integer(), "expected_amount?": money,
       "operation?": string("The id of the annotated operation"),
       "spending_limit?": named("SpendingLimit").orNull,
+      "total?": money.described("The total of a group; absent unless the client sees every leg"),
+      "rest?": boolean("Whether the leg asked for the rest of its group's total"),
+      "amount_max?": money,
     ])
 
   private static let brief: APISchema = object(

@@ -59,8 +59,20 @@ extension APISchema {
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
       case "amount" where type.kind == .detailedPayment && place == .group:
         anyOf(
-          [digits.example("40.00"), number().with("minimum", 0), choice("", ["all"])],
-          "An amount as in a single payment, except that a leg may also have 0")
+          [
+            digits.example("40.00"), number().with("minimum", 0),
+            choice("", ["all", RestAmount.word]),
+          ],
+          "An amount as in a single payment, 0, or 'rest' for what is left of the group's total")
+      case "amount" where !type.legFieldNames.isEmpty && place == .group:
+        anyOf(
+          [
+            digits.example("40.00"), number().with("exclusiveMinimum", 0),
+            choice("", (isPaying ? ["all"] : []) + [RestAmount.word]),
+          ], "An amount as outside a group, or 'rest' for what is left of the group's total")
+      case RestAmount.capField:
+        unsigned.described("The most that a leg with the amount 'rest' takes")
+      case "total": amount.described("The amount that the legs with the amount 'rest' share")
       case "amount" where isPaying:
         anyOf(
           [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
@@ -132,7 +144,8 @@ extension APISchema {
   /// Returns an operation, with the fields that its parser allows.
   static func operation(_ type: any OperationContent.Type, _ place: Place) -> APISchema {
     let inPath = type.kind == .changeAccount ? ["account"] : ["hold", "payment", "operation"]
-    var fields = type.fieldNames.filter { place != .route || !inPath.contains($0) }
+    let names: [String] = type.fieldNames + (place == .group ? type.legFieldNames : [])
+    var fields = names.filter { place != .route || !inPath.contains($0) }
       .compactMap { field($0, of: type, place) }
     if place != .route { fields.insert(Field("type", choice("", [type.name])), at: 0) }
     if place != .group, type.kind.isDatable {

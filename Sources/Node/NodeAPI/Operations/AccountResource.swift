@@ -195,6 +195,8 @@ extension HTTPProblem {
       self.init(400, "body_not_object", "An operation is a JSON object, and this is \(noun)")
     case .field(let name, let fault, let sentence):
       self.init(400, "\(name)_\(fault)", sentence, field: name)
+    case .amount(let name, let fault, let sentence):
+      self.init(400, "amount_\(fault)", sentence, field: name)
     case .unknownField(let name, let sentence):
       self.init(400, "field_unknown", sentence, field: name)
     case .payment(let problem): self.init(problem)
