@@ -158,6 +158,12 @@ import Testing
     }
     var plain = try file(postings(("a", "1", "EUR"), ("b", "-1", "EUR"))) { $0.idPrefix = "h" }
     #expect(plain.survey.warnings.isEmpty)
+    let balances = "account,date,currency,balance\na,2022-01-31,€,\"1,500\"\na,2022-01-31,$,1.50\n"
+    var options = plain.options
+    options.currency = "CAD"
+    let stated = try StatedBalance.all(in: FileInput(Array(balances.utf8)), options)
+    #expect(
+      stated.map(\.account.currency.code) == ["EUR", "CAD"] && stated.allSatisfy { $0.equals(150) })
     #expect(try plain.next(countMax: 1).map { $0[.reference] + $0.valueDate } == ["Rent2022-01-03"])
     for name in ["(budget)", "[budget]"] {
       #expect(entries(postings((name, "0", "EUR"))) { $0.idPrefix = "h" }.contains("virtual"))

@@ -28,7 +28,11 @@ import Testing
     ("x", "Sale|Payment Reversal"), ("kind", "sale|refund"), ("note", "|cancelled|"),
     ("is_voided", "false|true"), ("isDeleted", "1"), ("reversal_of", "|t0"),
     ("canceled_at", "|2026-01-02"), ("Amount Refunded", "0.00|5.00"), ("Storno", "|X"),
-    ("posted", "true|false"), ("approved", "no"), ("settled_at", "2026-01-02|"),
+    ("is_debit", "true|false"), ("x", "Dr.|Cr."), ("x", "Money In|Money Out"),
+    ("x", "SPEND|RECEIVE"), ("x", "Payment Sent|Payment Received"), ("Generalumkehr (GU)", "0|1"),
+    ("Posting", "Yes|No"), ("discarded_at", "|2026-01-02"), ("x", "Invoice|Credit Note"),
+    ("status", "Paid|Approved"), ("posted", "true|false"), ("approved", "no"),
+    ("settled_at", "2026-01-02|"),
   ])
   func `a column with a direction, a status or a reversal stops both commands`(
     name: String, values: String
@@ -49,7 +53,8 @@ import Testing
     ("state", "CA|OK|IN"), ("state", "New York|Texas"), ("country", "CR|AF|DE|IN"),
     ("country", "IN|IN"), ("size", "S|M|L"), ("grade", "A|B|C|D"), ("type", "deposit|deposit"),
     ("type", "CASH_IN|DEBIT|PAYMENT"), ("method", "Credit card|Debit card"),
-    ("method", "credit|cash"), ("credit_limit", "500|0"), ("marital_status", "single|married"),
+    ("method", "credit|cash"), ("credit_limit", "500|0"), ("Card Funding", "credit|debit"),
+    ("marital_status", "single|married"),
     ("note", "draft beer for the party|refund of the deposit, see mail|thanks"),
     ("note", "ok|thanks|"), ("customer", "new|returning"), ("status", "completed|Paid"),
     ("status", "|"), ("voided", "false|0||N"), ("posted", "true|yes"), ("posted_by", "ann|"),
@@ -71,12 +76,21 @@ import Testing
     #expect(refusal(text) { $0.isHistory = true }.contains("--ignore-column"))
   }
 
+  @Test func `the option in the message selects the rows that the command should book`() {
+    let paid = files("Paid", "yes|no")[0]
+    #expect(refusal(paid).contains("Pass --only 'Paid=no' to"))
+    #expect(refusal(paid) { $0.isHistory = true }.contains("Pass --only 'Paid=yes' to"))
+    #expect(refusal(files("status", "|void")[0]).contains("Pass --only 'status=' to"))
+    #expect(refusal(files("x", "|paid|void")[0]).contains("Pass --only 'x=paid' --only 'x=' to"))
+  }
+
   @Test func `one row among many decides, also in a pipe and without a header`() throws {
     let states = (0..<300).map { "Region \($0)" }.joined(separator: "|")
     #expect(refusal(files("state", states)[0]).hasPrefix("paid"))
     #expect(refusal(files("state", states + "|failed")[0]).contains("is not read"))
     let times = (0..<300).map { "2026-01-02 \($0)" }.joined(separator: "|")
-    #expect(refusal(files("posted_at", times + "|")[0]).hasPrefix("line 302"))
+    #expect(
+      refusal(files("posted_at", times + "|")[0]) { $0.isHistory = true }.hasPrefix("line 302"))
     #expect(throws: FileFault.self) {
       try read(Array(files("state", "posted|draft")[0].utf8), isPipe: true)
     }

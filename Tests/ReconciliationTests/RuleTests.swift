@@ -21,6 +21,12 @@ import Testing
     #expect(try accounts(statement([(9, -3, text)]), rule).count == (fits ? 1 : 0))
   }
 
+  @Test func `the name of the account is no text of its entries`() throws {
+    let file =
+      "Date,Account Name,Text,Amount\n2026-01-02,Interest Checking,Deposit,100\n2026-01-03,Interest Checking,Interest,1\n"
+    #expect(try accounts(file, "interest").count == 1)
+  }
+
   @Test func `all filled cells must fit, and the first such row gives the account`() throws {
     let file = statement([(1, -25, "fee"), (2, -26, "fee"), (3, 4, "fee"), (4, 400, "fee")])
     let rules = "fee,,OUT,25.00,small\nfee,,out,,\nfee,NTRF,in,\"100,00\",back\nfee,NCHG,,,no"

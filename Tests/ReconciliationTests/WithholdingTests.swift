@@ -134,6 +134,32 @@ import Testing
     #expect(try next.proposed().map(\.date) == [day(5)])
   }
 
+  @Test func `a doubt about the account's sign yields to the balances and to the user`() throws {
+    let (file, sale) = (statement(days: 9...9, opening: 55, [(9, -5, "fee")]), booked("a", 7, 5))
+    #expect(try Scene(file, ledger: [sale], opening: 50).proposed().count == 1)
+    let scene = try Scene(file, ledger: [sale], opening: 49)
+    #expect(
+      try scene.proposal().withheld.map(\.option) == ["--propose-anyway " + scene.bankID("fee")])
+    #expect(try scene.proposal(checked: [scene.bankID("fee")]).payments.count == 1)
+  }
+
+  @Test func `entries in transit that cancel out are not known to have cleared`() throws {
+    let ledger = [
+      booked("a", 8, 300), booked("b", 8, 200), booked("c", 8, -500), booked("d", 9, -20),
+    ]
+    let file = statement(days: 9...9, [(9, -20, "paper"), (9, -500, "transfer"), (9, -3, "x")])
+    #expect(try Scene(file, ledger: ledger).proposed("").map(\.amount) == [300])
+  }
+
+  @Test func `a second fee is new although another payment of the day is in transit`() throws {
+    var ledger = [booked("rent", 9, -100), booked("late", 9, -77)]
+    ledger += try Scene(
+      statement(days: 9...9, [(9, -5, "fee"), (9, -100, "rent")]), ledger: ledger
+    ).proposed()
+    let second = statement(days: 9...9, opening: -105, [(9, -5, "fee")])
+    #expect(try Scene(second, ledger: ledger).proposed().map(\.amount) == [500])
+  }
+
   @Test func `a CSV file is proposed only if an option or a match confirms its signs`() throws {
     let rules = "shop\nairline\npaid\ndiner\nfee\npaper"
     let card =

@@ -38,7 +38,9 @@ struct CellReader {
     let (line, isExported) = (row.line, row.isExported)
     var kept: [UInt8]?
     if options.isHledger { try HledgerExport.translate(&row, options) }
-    if options.isJournal { replaceSymbol(in: &row.currency) }
+    if options.isJournal, let cell = row.currency {
+      row.currency?.bytes = options.withoutSymbol(cell.trimmed)
+    }
     do throws(FileFault) {
       try text(&row.id, isExported, &kept)
       try text(&row.sender, isExported, &kept)
@@ -169,18 +171,6 @@ struct CellReader {
     return Cell(bytes: cell.trimmed.map { (0x61...0x7a).contains($0) ? $0 - 0x20 : $0 })
   }
 
-  /// Journals often have a symbol instead of a code. A symbol of `--currency` counts as a blank.
-  private func replaceSymbol(in cell: inout Cell?) {
-    guard let symbol = cell?.trimmed, symbol.contains(where: { $0 == 0x24 || $0 >= 0x80 }) else {
-      return
-    }
-    if let code = options.currency, CurrencySymbols.isSymbol(symbol.text, of: code) {
-      cell?.bytes = []
-    } else if let code = CurrencySymbols.onlyCurrency(of: symbol.text) {
-      cell?.bytes = Array(code.utf8)
-    }
-  }
-
   /// Reads a debit or a credit. Spreadsheets write a dash for none.
   private func side(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
     guard let text = cell?.trimmed, text.count > 3 || !["-", "–", "—"].contains(text.text) else {
@@ -208,4 +198,14 @@ struct CellReader {
 
 extension FileRow {
   fileprivate var code: String { currency?.bytes.text ?? Currency.usd.code }
+}
+
+extension ReadingOptions {
+  /// Journals often have a symbol instead of a code. Returns the code for it, or a blank if it is a
+  /// symbol of ``currency``. Other texts stay as they are.
+  func withoutSymbol(_ text: [UInt8]) -> [UInt8] {
+    guard text.contains(where: { $0 == 0x24 || $0 >= 0x80 }) else { return text }
+    if let currency, CurrencySymbols.isSymbol(text.text, of: currency) { return [] }
+    return CurrencySymbols.onlyCurrency(of: text.text).map { Array($0.utf8) } ?? text
+  }
 }

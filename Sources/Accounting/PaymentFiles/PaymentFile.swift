@@ -113,6 +113,9 @@ package struct PaymentFile {
     return survey
   }
 
+  /// How the file is read, including what follows from its header.
+  package var options: ReadingOptions { cells.options }
+
   /// Whether the file is a pain.001.
   package var isCreditTransfer: Bool { rows is CreditTransferRows }
 

@@ -22,12 +22,12 @@ package struct StatedBalance: Sendable {
       && Amount.areEqual(String(balance.trimmingPrefix("-")), String(text.trimmingPrefix("-")))
   }
 
-  /// Reads all balances from a CSV file. Only the options' encoding, decimal mark, order of
-  /// dates and currencies apply.
+  /// Reads all balances from a CSV file that comes from the same program as a history.
   package static func all(in input: FileInput, _ options: ReadingOptions) throws(FileFault)
     -> [StatedBalance]
   {
-    var mark: DecimalMark? = options.decimalMark
+    let hasOwnMarks: Bool = options.isHledger && options.decimalMark == nil
+    var mark: DecimalMark? = hasOwnMarks ? .point : options.decimalMark
     var rows: NamedColumns = try NamedColumns(input, columns, encoding: options.encoding)
     // A balance belongs to the day as it is written, whatever time follows it.
     var plain = ReadingOptions()
@@ -39,11 +39,14 @@ package struct StatedBalance: Sendable {
     }
     rows = try NamedColumns(input, columns, encoding: options.encoding)
     var all: [StatedBalance] = []
-    while let (line, cells, isComplete) = try rows.next() {
+    while case (let line, var cells, let isComplete)? = try rows.next() {
       guard all.count < countMax else { throw FileFault(line: line, "the file has too many rows.") }
       guard isComplete else {
         throw FileFault(line: line, "the row has more or fewer fields than there are columns.")
       }
+      cells[2] = options.withoutSymbol(Cell(bytes: cells[2]).trimmed)
+      if cells[2].isEmpty { cells[2] = Array((options.currency ?? "").utf8) }
+      if hasOwnMarks { cells[3] = HledgerExport.withPoint(cells[3]) }
       let day: Day = try dates.day(Cell(bytes: cells[0]).trimmed, line: line).day
       do {
         all.append(try StatedBalance(cells, line: line, day: day, mark: mark, options.currencies))

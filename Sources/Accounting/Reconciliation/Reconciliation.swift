@@ -289,6 +289,8 @@ package struct Reconciliation {
     // Equal amounts in both directions are uncertain under either sign.
     let matchedCount = items.reduce(0) { $1.status == .matched ? $0 + $1.bank.count : $0 }
     guard 2 * matchedCount < bank.items.count else { return }
+    // Under the other sign, opening balances that agree would be each other's negative.
+    guard openingDifference != 0 || bank.opening == 0 || remainder.inStatements != 0 else { return }
     let own = pairedCount(other)
     other.restartWithOtherSign()
     other.matchIDs()

@@ -65,14 +65,24 @@ enum WrittenDate {
 
   static func withoutTime(_ text: [UInt8]) -> [UInt8] {
     let date = text.prefix { $0 != UInt8(ascii: ":") }
-    guard date.count < text.count else { return text }
+    guard date.count < text.count else {
+      // The basic form of ISO 8601 has no colon, as in 20260301T0230Z.
+      let mark: Int? = text.indices.dropFirst(8).first {
+        text[$0] | 0x20 == 0x74 && text[$0 - 1].isDigit
+      }
+      return mark.map { Array(text[..<$0]) } ?? text
+    }
     return Array(date[..<(date.lastIndex { " Tt".utf8.contains($0) } ?? 0)])
   }
 
   /// Returns whether a text is nothing but a day, a month and a year.
   static func isWellFormed(_ date: [UInt8]) -> Bool {
     var parts: [String] = parts(of: date)
-    if parts.count == 1, let joined = Self.parts(ofJoined: parts[0], .dmy) { parts = joined }
+    if parts.count == 1, let joined = Self.parts(ofJoined: parts[0], .dmy),
+      joined.joined() == parts[0]
+    {
+      parts = joined
+    }
     let digitCounts: [Int] = parts.filter { $0.utf8.allSatisfy(\.isDigit) }.map(\.utf8.count)
     let nameCount: Int = parts.count { MonthNames.month($0) != nil }
     return date.count <= 40 && parts.count == 3 && digitCounts.count + nameCount == 3

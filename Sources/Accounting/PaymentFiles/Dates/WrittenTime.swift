@@ -14,7 +14,7 @@ enum WrittenTime: Equatable {
   /// to a time without a zone.
   init(_ written: ArraySlice<UInt8>, offset usual: Int? = nil) {
     var text: ArraySlice<UInt8> = written.drop { !$0.isDigit }
-    var clock: [Int] = Self.removeNumbers(&text)
+    var clock: [Int] = Self.removeClock(&text)
     if text.first.map(".,".utf8.contains) == true { text = text.dropFirst().drop(while: \.isDigit) }
     let isAfternoon: Bool = Self.remove("pm", from: &text)
     if isAfternoon || Self.remove("am", from: &text), !clock.isEmpty {
@@ -57,6 +57,14 @@ enum WrittenTime: Equatable {
       return nil
     }
     return zip(parts, [3600, 60, 1]).reduce(0) { $0 + $1.0 * $1.1 }
+  }
+
+  /// Removes a time such as `02:30`, or `023000` in the basic form of ISO 8601.
+  private static func removeClock(_ text: inout ArraySlice<UInt8>) -> [Int] {
+    let digits: [Int] = text.prefix(7).prefix(while: \.isDigit).map { Int($0 - 0x30) }
+    guard digits.count == 4 || digits.count == 6 else { return removeNumbers(&text) }
+    text = text.dropFirst(digits.count)
+    return stride(from: 0, to: digits.count, by: 2).map { 10 * digits[$0] + digits[$0 + 1] }
   }
 
   /// Removes up to three numbers that colons separate.

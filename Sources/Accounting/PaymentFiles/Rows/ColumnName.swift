@@ -115,17 +115,20 @@ final class ColumnName: Sendable {
 
   /// Throws if the column is not read although its cell is a date. For a row without a date.
   func requireNoDate(in cell: Cell, of row: FileRow) throws(FileFault) {
-    guard isHistory, isUnknown || isAdded && !row.isExported, cell.bytes.count >= 8,
+    guard isHistory, isUnknown || isAdded && !row.isExported, cell.bytes.count >= 4,
       cell.bytes.contains(where: \.isDigit)
     else { return }
     let (line, text, title) = (row.line, cell.trimmed, name.lowercased())
     let isTitled: Bool =
       ["date", "time", "datum", "created", "_at", "_on"].contains(where: title.hasSuffix)
-      || title.hasPrefix("date")
+      || title.hasPrefix("date") || title == "ts"
+      || title.hasPrefix("created") && text.allSatisfy(\.isDigit)
     let isDate: Bool =
-      WrittenDate.mayBeDay(text) && WrittenDate.earliest(text) != nil
+      text.count >= 8 && WrittenDate.mayBeDay(text) && WrittenDate.earliest(text) != nil
       && (!text.allSatisfy(\.isDigit) || text.starts(with: "20".utf8))
-    guard isTitled || isDate else { return }
+    guard
+      isDate || isTitled && (text.count >= 8 || title.hasSuffix("date") || title.hasSuffix("datum"))
+    else { return }
     throw FileFault(
       line: line,
       "there is no \(PaymentFile.dateField), but '\(name)' is \(cell.bytes.shown). Pass "

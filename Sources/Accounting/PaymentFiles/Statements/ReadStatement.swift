@@ -106,6 +106,8 @@ package struct BankEntry: Sendable {
   /// The bank's codes for the kind of transaction, such as `ACMT/MDOP/CHRG` or `NCHG`.
   package private(set) var codes: [String] = []
   package var details = BankDetails()
+  /// The texts among the details that describe the account, and not the entry.
+  package var accountTexts: [String] = []
   /// The payments of a batch, if the bank lists two or more.
   package var parts: [BankDetails] = []
   /// The number of the payments of a batch, if the bank states it.

@@ -31,20 +31,21 @@ struct ColumnCheck {
     case .objection:
       try require("may mark rows that have failed or were taken back") { Self.isFalse($0.key) }
     case .confirmation(let status):
-      // Every row of a list of payouts may still be unpaid.
-      let areAllDue: Bool =
-        !isHistory && status == .booked && unread.values.allSatisfy { Self.isFalse($0.key) }
-      try require("gives a status") { areAllDue || !Self.isFalse($0.key) }
-    case .unknown: break
+      // In a list of payouts, the rows to pay are those that are not paid yet.
+      let isList: Bool =
+        !isHistory && status == .booked && unread.values.contains { Self.isFalse($0.key) }
+      try require("gives a status") { Self.isFalse($0.key) == isList }
+    case .card, .unknown: break
     }
     guard !isFreeText else { return }
-    if hasDirections { throw directionFault(filled[0]) }
+    if unread.column.purpose != .card, hasDirections { throw directionFault(filled[0]) }
     if hasStatuses { try checkStatuses(filled) }
   }
 
   private var isFreeText: Bool {
     let sentences: [Value] = filled.filter {
       $0.key.contains(" ") && Self.status(ofCategory: $0) == nil
+        && Vocabulary.suggestsDebit($0.key) == nil
     }
     return unread.hasMore || filled.isEmpty || 2 * count(sentences) > count(filled)
   }
@@ -54,10 +55,10 @@ struct ColumnCheck {
   // MARK: - Directions
 
   private var hasDirections: Bool {
-    let known: [Value] = filled.filter { Vocabulary.isDebit($0.key) != nil }
+    let known: [Value] = filled.filter { Vocabulary.suggestsDebit($0.key) != nil }
     let clear: [Value] = known.filter { Vocabulary.isClearDirection($0.key) }
     func hasBoth(_ values: [Value]) -> Bool {
-      Set(values.map { Vocabulary.isDebit($0.key) }).count > 1
+      Set(values.map { Vocabulary.suggestsDebit($0.key) }).count > 1
     }
     // Countries, grades and sizes have the same short codes, but among others.
     let areWords: Bool = known.contains { $0.key.count > 2 } && 2 * count(known) >= count(filled)
@@ -108,19 +109,23 @@ struct ColumnCheck {
     func has(_ value: Value, _ statuses: [Vocabulary.Status]) -> Bool {
       Vocabulary.status(value.key).map { statuses.contains($0.status) } ?? false
     }
-    let isList: Bool = !isHistory && values.contains { has($0, [.pending, .due]) }
-    let wanted: [Vocabulary.Status] = isList ? [.approved, .pending, .due] : [.approved, .booked]
-    try require("gives a status", among: values) { has($0, wanted) }
+    // Beside booked rows, approved ones have not been paid yet.
+    let due: [Vocabulary.Status] = isHistory ? [.approved] : [.approved, .pending, .due]
+    let hasBooked: Bool = values.contains { has($0, [.booked]) }
+    let isList: Bool = isHistory ? !hasBooked : values.contains { has($0, due) }
+    let wanted: [Vocabulary.Status] = isList ? due : [.booked]
+    guard let bad = (filled + values).first(where: { !has($0, wanted) }) else { return }
+    let good: [Value] = values.filter { has($0, wanted) }
+    let blank: [Value] = unread.values.filter(\.key.isEmpty)
+    let isBlankUsual: Bool = good.isEmpty || values.count < unread.values.count
+    throw fault(at: bad, "gives a status", selecting: good + (isBlankUsual ? blank : []))
   }
 
   // MARK: - Messages
 
-  private func require(_ finding: String, among given: [Value]? = nil, _ isGood: (Value) -> Bool)
-    throws(FileFault)
-  {
-    let values: [Value] = given ?? unread.values
-    guard let bad = values.first(where: { !isGood($0) }) else { return }
-    throw fault(at: bad, finding, selecting: values.filter(isGood))
+  private func require(_ finding: String, _ isGood: (Value) -> Bool) throws(FileFault) {
+    guard let bad = unread.values.first(where: { !isGood($0) }) else { return }
+    throw fault(at: bad, finding, selecting: unread.values.filter(isGood))
   }
 
   private func fault(at value: Value, _ finding: String, selecting good: [Value], more: String = "")

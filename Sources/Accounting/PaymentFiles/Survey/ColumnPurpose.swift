@@ -8,6 +8,8 @@ enum ColumnPurpose: Equatable {
   case objection
   /// A name such as `posted` or `settled_at`: a false or empty cell speaks against its row.
   case confirmation(Vocabulary.Status)
+  /// A name such as `card_type`, under which `credit` and `debit` are kinds of cards.
+  case card
   case unknown
 
   private static let directionTitles: Set<String> = Set(
@@ -24,7 +26,7 @@ enum ColumnPurpose: Equatable {
     """)
   /// Words that may accompany a status in the name of a flag or a time.
   private static let flagWords: Set<String> = Vocabulary.set(
-    "is was has been flag yn at on am date time utc entry transaction payment row")
+    "is was has been flag yn at on am date time utc entry transaction payment row gu")
   /// Words that may accompany a failure or a reversal in the name of a column with its details.
   private static let detailWords: Set<String> = Vocabulary.set(
     "of by id ids ref reference no number reason code message amount")
@@ -33,14 +35,22 @@ enum ColumnPurpose: Equatable {
     let words: [String] = Vocabulary.words(ofName: name)
     let title: String = StatementColumns.word(name)
     let sides: Set<Bool> = Set(words.compactMap(Vocabulary.isDebit))
-    if Self.directionTitles.contains(title) || words.contains("direction") || sides.count == 2 {
+    let own: [String] = words.filter { !Self.flagWords.contains($0) }
+    let isSide: Bool = own.count == 1 && Vocabulary.isClearDirection(own[0])
+    if isSide || Self.directionTitles.contains(title) || words.contains("direction")
+      || sides.count == 2
+    {
       self = .direction
     } else if title.contains("status") || words.contains(where: Self.statusTitles.contains) {
       self = words.contains(where: Self.otherSubjects.contains) ? .unknown : .status
     } else if words.last.map(Self.possibleTitles.contains) == true {
       self = .possibleStatus
+    } else if words.contains("card") || words.contains("funding") {
+      self = .card
+    } else if own == ["posting"] || own == ["captured"] {
+      self = .confirmation(.booked)
     } else {
-      self = Self.ofFlag(words.filter { !Self.flagWords.contains($0) })
+      self = Self.ofFlag(own)
     }
   }
 

@@ -25,7 +25,7 @@ package struct UnreadColumn: Sendable {
 
   mutating func take(_ cell: [UInt8], line: Int) {
     // Only the name can make the cells of free text matter.
-    guard !hasMore || column.purpose != .unknown else { return }
+    guard !hasMore || ![.unknown, .card].contains(column.purpose) else { return }
     if let place = places[cell] { return values[place].count += 1 }
     let key: String = Vocabulary.key(cell)
     var place: Int? = values.firstIndex { $0.key == key }

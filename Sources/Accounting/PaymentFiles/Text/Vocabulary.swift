@@ -46,6 +46,17 @@ enum Vocabulary {
     debits.contains(key) ? true : credits.contains(key) ? false : nil
   }
 
+  /// Like ``isDebit(_:)``, but also for phrases such as `Money In`, and for words that show a
+  /// direction without saying from whose side.
+  static func suggestsDebit(_ key: String) -> Bool? {
+    let all: [String] = words(Array(key.utf8)).filter {
+      !["money", "payment", "funds"].contains($0)
+    }
+    guard all.count == 1, !key.contains(where: \.isNumber) else { return isDebit(key) }
+    return ["sent", "send", "spend", "spent"].contains(all[0])
+      ? true : ["received", "receive"].contains(all[0]) ? false : isDebit(all[0])
+  }
+
   /// Returns whether a word is rarely used for anything but a direction.
   static func isClearDirection(_ key: String) -> Bool {
     clearDebits.contains(key) || clearCredits.contains(key)
@@ -84,6 +95,7 @@ enum Vocabulary {
       .undone,
       """
       cancel cancellation deleted reversed reversal reverses refund refunded chargeback bounced \
+      creditnote discarded generalumkehr \
       failure storno storniert gelöscht annulé anulado annullato stornato geannuleerd
       """, "fail error returned expired"
     ),

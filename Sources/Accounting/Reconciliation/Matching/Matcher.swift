@@ -205,7 +205,9 @@ struct Matcher {
     let others: [Int128] = first.filter { links.reasons[bank.count + $0] == nil }.map {
       ledger[$0].amount
     }
-    let rests: [Int128] = others.isEmpty ? [carried] : [others.reduce(carried, +), carried]
+    let all: Int128 = others.reduce(carried, +)
+    let inTransit: [Int128] = others.count > Self.summandCountMax ? [] : others
+    let rests: Set<Int128> = Set([all, carried] + inTransit.map { all - $0 })
     guard others.onlySubset(adding: -carried) == nil,
       rests.allSatisfy({ openItems(adding: $0, odds: 400) == nil })
     else { return [] }

@@ -82,10 +82,7 @@ package struct Proposal {
     guard !wanted.isEmpty else { return }
     let ids = ProposalID(account: mirror.name, currency: currency)
     for (one, why) in zip(wanted, Self.reasons(against: wanted, result, basis)) {
-      if result.isSignDoubtful {
-        let option: String = "--sign \(mirror.sign.other.rawValue)"
-        withhold(one.item, one.dated.amount, "the sign of the account is in doubt", option: option)
-      } else if let why {
+      if let why {
         withhold(one.item, one.dated.amount, why, option: one.item.option)
       } else {
         payments.append(
@@ -134,6 +131,10 @@ package struct Proposal {
     let open: String? = result.somethingOpen(loose, basis)
     var reasons: [String?] = wanted.map { one in
       guard !basis.checked.contains(one.item.id) else { return nil }
+      if result.isSignDoubtful {
+        return
+          "the sign of the account is in doubt; try --sign \(result.mirror.sign.other.rawValue)"
+      }
       if let why = checks.reason(for: one.dated) { return why }
       let obstacle: String? =
         open ?? (one.item.hasOpening ? nil : "its file has no opening balance")

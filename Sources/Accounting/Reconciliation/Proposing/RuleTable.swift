@@ -28,7 +28,8 @@ struct RuleTable {
   /// `details` and `amount` are those of the entry, or of one payment of its batch.
   func rule(for entry: BankEntry, _ details: BankDetails, amount: BankAmount) -> ProposalRule? {
     guard !rules.isEmpty else { return nil }
-    let texts: [[String]] = (details.texts + details.party + details.references).map(\.words)
+    let own: [String] = details.texts.filter { !entry.accountTexts.contains($0) }
+    let texts: [[String]] = (own + details.party + details.references).map(\.words)
     let codes: [[String]] = entry.codes.map(Self.words)
     let places: [Int] = Set((texts + codes).joined()).flatMap { byFirstWord[$0] ?? [] }.sorted()
     return places.lazy.map { rules[$0] }.first { rule in

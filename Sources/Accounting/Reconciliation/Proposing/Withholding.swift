@@ -45,6 +45,7 @@ struct Withholding {
     {
       uncleared[one.amount * result.mirror.sign.factor] = one.id
     }
+    for one in Self.cancellingOut(result) { uncleared[one.amount] = one.id }
     for one in loose.unknown + loose.open { uncleared[one.amount] = result.ledger[one.place].id }
     for hold in basis.holds { for amount in hold.amounts { holds[amount] = hold.id } }
     matchedFiles = Self.matchedFiles(of: result)
@@ -59,6 +60,18 @@ struct Withholding {
     // The ledger may have what lies between two statements.
     let isBridged: Bool = wanted.reduce(result.ledgerClosing) { $0 + $1.amount } == bank.closing
     isContradicted = bank.isContradictory || bank.areInConflict && !isBridged
+  }
+
+  /// Returns the entries of the last days before the period, if they add up to zero. The opening
+  /// balances then agree whether the bank has booked them or not.
+  private static func cancellingOut(_ result: Reconciliation) -> [Movement] {
+    let recent: [Movement] = result.unmatched.entries.map { result.ledger[$0] }.filter {
+      $0.date < result.firstDay && $0.date + result.window >= result.firstDay
+    }
+    let first: Day? = Set(recent.map(\.date)).sorted().first { day in
+      recent.reduce(0) { $1.date >= day ? $0 + $1.amount : $0 } == 0
+    }
+    return recent.filter { $0.date >= first ?? .last }
   }
 
   /// Returns the CSV files whose signs a match confirms. A match confirms nothing if the opposite

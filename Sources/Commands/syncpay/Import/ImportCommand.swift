@@ -104,14 +104,14 @@ struct ImportCommand: OperatorCommand {
 
   private func run(_ input: HostInput, _ reader: Reader) async throws {
     let (options, today) = try await readingOptions(reader)
+    Terminal.progress("reading \(file) …")
+    var history: PaymentFile = try PaymentFile(onHost: try input.whole(), options)
     let stated: BalanceCheck? = try balances.map { path in
       let all: [StatedBalance] = try HostInput.reading(path) { input throws(FileFault) in
-        try StatedBalance.all(in: input, options)
+        try StatedBalance.all(in: input, history.options)
       }
       return BalanceCheck(all, today: today)
     }
-    Terminal.progress("reading \(file) …")
-    var history: PaymentFile = try PaymentFile(onHost: try input.whole(), options)
     try describe(&history, today: today)
     if !yes { try ColumnQuestion(history.survey.unreadColumns, file: file)?.ask(isDry: dryRun) }
     var sender: FileSender = FileSender(reader, hasDates: true)

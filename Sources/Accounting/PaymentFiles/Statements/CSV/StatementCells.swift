@@ -151,6 +151,7 @@ struct StatementCells {
     for text in columns.texts.map({ row[$0] }) where text.count > 4 || text.wholeNumber == nil {
       entry.details.add(text: text)
     }
+    entry.accountTexts = columns.accountTexts.map { row[$0].bankText() }
     return entry
   }
 

@@ -100,12 +100,18 @@ package enum StatementField: String, CaseIterable, Sendable {
 struct StatementColumns {
   private static let names = StatementField.allCases.map { ($0, $0.titles) }
 
+  private static let accountWords: [String] = [
+    "account", "konto", "compte", "rekening", "cuenta", "conto", "product", "bankname",
+  ]
+
   let separator: UInt8
   /// The column titles, which are empty if the file has no header.
   let titles: [String]
   private(set) var places: [StatementField: Int] = [:]
   /// The columns whose cells are the text of an entry.
   private(set) var texts: [Int] = []
+  /// Those of the ``texts`` that describe the account, such as `Account Name`.
+  private(set) var accountTexts: [Int] = []
   let count: Int
 
   /// Returns a line as a header, or as the first row if options give the columns by number. Returns
@@ -165,6 +171,8 @@ struct StatementColumns {
       taken.insert(net)
     }
     texts = words.indices.filter { !taken.contains($0) && words[$0] != "valuta" }
+    accountTexts = texts.filter { place in Self.accountWords.contains(where: words[place].contains)
+    }
     // Under `Amount (EUR)`, another currency is that of a purchase abroad.
     if unit(of: [.amount, .debit, .credit])?.code != nil, options.columns[.currency] == nil {
       places[.currency] = nil
