@@ -123,15 +123,18 @@ def floor(fields): return fields.signed() if (form := fields.number("B")) == 2 e
 def ceiling(fields): return fields.signed() if fields.number("B") else None
 def metadata(fields): return {string(fields): string(fields) for _ in range(fields.number("B"))}
 def present(fields, **readers): return {name: read(fields) for name, read in readers.items() if fields.number("B")}
-def spending_limit(f): return {"per": ["day", "week", "month"][f.number("B") - 1], "minor_units": f.varint()}
+def spending_limit(f):
+    limit = {"per": ["day", "week", "month", "year"][((mark := f.number("B")) & 15) - 1], "minor_units": f.varint()}
+    return limit | ({"restore_released": True} if mark & 16 else {})
+def spending_limits(f, flags): return {"spending_limits": [spending_limit(f) for _ in range(f.number("B"))]} if flags & 4 else {}
 def open_account(f):
     event = currency(f) | {"account": string(f), "floor": floor(f), "ceiling": f.signed() if (flags := f.number("B")) & 1 else None}
-    return event | ({"spending_limit": spending_limit(f)} if flags & 2 else {}) | {"metadata": metadata(f)}
+    return event | ({"spending_limit": spending_limit(f)} if flags & 2 else {}) | spending_limits(f, flags) | {"metadata": metadata(f)}
 def change_account(f):
     event = currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
         "open", "frozen", "closed", "receive_only"][f.number("B")], metadata=metadata)
     if (flags := f.number("B")) & 1: event["expected_version"] = f.varint()
-    return event | ({"spending_limit": spending_limit(f) if f.number("B") else None} if flags & 2 else {})
+    return event | ({"spending_limit": spending_limit(f) if f.number("B") else None} if flags & 2 else {}) | spending_limits(f, flags)
 def adjust_hold(f):
     event = original(f, "hold") | ({"amount": decimal(f)} if (flags := f.number("B")) & 1 else {}) | {"timeout_seconds": f.varint()}
     return event | force(flags & 2) | ({"expected_amount": decimal(f) if f.number("B") else "0"} if flags & 4 else {})

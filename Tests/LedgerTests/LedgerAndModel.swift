@@ -203,6 +203,9 @@ struct RandomBatches {
       if hasWallets, count % 7 == 0 {
         operation.content = RandomOperations.sharing(payment, after: latest, using: &own)
       }
+      if hasWallets, count % 31 == 0 {
+        operation.content = RandomOperations.limiting(payment, using: &own)
+      }
       if count % 23 == 0, let target = roll < 50 ? earlier : latest.last {
         operation.content = RandomOperations.following(target, using: &own)
       }

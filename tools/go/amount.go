@@ -14,6 +14,8 @@ type Amount string
 const (
 	// All is the amount of a balancing payment or hold that moves as much as it can.
 	All Amount = "all"
+	// Rest is the amount of a member that asks for what earlier ones left of its group's Total.
+	Rest Amount = "rest"
 	// Unlimited is the floor of an account that may go below zero without a limit.
 	Unlimited Amount = "unlimited"
 	// NoLimit makes [ChangeAccount] remove a floor, a ceiling or a spending limit.

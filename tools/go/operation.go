@@ -113,15 +113,28 @@ func isUTF8(value reflect.Value) bool {
 	return isValid
 }
 
-// addTo writes the limit into a request, without the fields that only an account has.
-func (l *SpendingLimit) addTo(fields map[string]json.RawMessage) (err error) {
+// requested returns the limit without the fields that only an account has.
+func (l SpendingLimit) requested() SpendingLimit {
+	return SpendingLimit{Amount: l.Amount, Per: l.Per, RestoreReleased: l.RestoreReleased}
+}
+
+// addLimits writes the spending limits of an account into a request.
+func addLimits(fields map[string]json.RawMessage, one *SpendingLimit, all []SpendingLimit) (err error) {
 	switch {
-	case l == nil:
-	case l.Amount == NoLimit:
+	case one == nil:
+	case one.Amount == NoLimit:
 		fields["spending_limit"] = []byte("null")
 	default:
-		fields["spending_limit"], err = json.Marshal(SpendingLimit{Amount: l.Amount, Per: l.Per})
+		fields["spending_limit"], err = json.Marshal(one.requested())
 	}
+	if all == nil || err != nil {
+		return err
+	}
+	list := make([]SpendingLimit, len(all))
+	for place, limit := range all {
+		list[place] = limit.requested()
+	}
+	fields["spending_limits"], err = json.Marshal(list)
 	return err
 }
 
@@ -151,9 +164,9 @@ func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 			fields["final"] = []byte("false")
 		}
 	case OpenAccount:
-		err = own.SpendingLimit.addTo(fields)
+		err = addLimits(fields, own.SpendingLimit, own.SpendingLimits)
 	case ChangeAccount:
-		err = own.SpendingLimit.addTo(fields)
+		err = addLimits(fields, own.SpendingLimit, own.SpendingLimits)
 	case Group:
 		members := make([]map[string]json.RawMessage, len(own.Members))
 		for place, member := range own.Members {

@@ -24,6 +24,8 @@ type Payment struct {
 	ValueDate string `json:"value_date,omitzero"`
 	// Force ignores all limits, and the states frozen and receive_only.
 	Force bool `json:"force,omitzero"`
+	// AmountMax caps a member of a group whose Amount is [Rest].
+	AmountMax Amount `json:"amount_max,omitzero"`
 }
 
 // Hold reserves money.
@@ -37,6 +39,8 @@ type Hold struct {
 	Reference      string   `json:"reference,omitzero"`
 	Metadata       Metadata `json:"metadata,omitzero"`
 	Force          bool     `json:"force,omitzero"`
+	// AmountMax caps a member of a group whose Amount is [Rest].
+	AmountMax Amount `json:"amount_max,omitzero"`
 }
 
 // Capture moves what a hold has reserved: Amount, or without one all that remains.
@@ -52,6 +56,8 @@ type Capture struct {
 	ValueDate string   `json:"value_date,omitzero"`
 	// Force lets it take more than remains, also from a frozen account or after the hold's end.
 	Force bool `json:"force,omitzero"`
+	// AmountMax caps a member of a group whose Amount is [Rest].
+	AmountMax Amount `json:"amount_max,omitzero"`
 }
 
 // AdjustHold changes the amount or the timeout of an open hold.
@@ -93,6 +99,8 @@ type Refund struct {
 	Metadata  Metadata `json:"metadata,omitzero"`
 	ValueDate string   `json:"value_date,omitzero"`
 	Force     bool     `json:"force,omitzero"`
+	// AmountMax caps a member of a group whose Amount is [Rest].
+	AmountMax Amount `json:"amount_max,omitzero"`
 }
 
 // Check is a member of a group that rejects the group unless the account meets all that is given.
@@ -112,6 +120,8 @@ type Group struct {
 	Reference string    `json:"reference,omitzero"`
 	Metadata  Metadata  `json:"metadata,omitzero"`
 	ValueDate string    `json:"value_date,omitzero"`
+	// Total is shared by the members whose Amount is [Rest].
+	Total Amount `json:"total,omitzero"`
 }
 
 // OpenAccount opens an account. Floor may be [Unlimited].
@@ -123,10 +133,12 @@ type OpenAccount struct {
 	Metadata Metadata `json:"metadata,omitzero"`
 	// SpendingLimit needs only its Amount and Per.
 	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
+	// SpendingLimits has at most one limit for each period.
+	SpendingLimits []SpendingLimit `json:"spending_limits,omitzero"`
 }
 
 // ChangeAccount changes what is given. [NoLimit] removes a floor or a ceiling, and as the Amount of
-// a spending limit it removes that limit.
+// a spending limit it removes all those limits.
 type ChangeAccount struct {
 	Account  string `json:"account"`
 	Currency string `json:"currency,omitzero"`
@@ -138,6 +150,8 @@ type ChangeAccount struct {
 	ExpectedVersion *uint64  `json:"expected_version,omitzero"`
 	// SpendingLimit needs only its Amount and Per.
 	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
+	// SpendingLimits replaces all limits unless it is nil.
+	SpendingLimits []SpendingLimit `json:"spending_limits,omitzero"`
 }
 
 // DefineCurrency defines a currency outside ISO 4217.

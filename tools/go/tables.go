@@ -132,9 +132,12 @@ type Account struct {
 	Metadata Metadata `json:"metadata"`
 
 	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
+
+	// All limits, the shortest period first.
+	SpendingLimits []SpendingLimit `json:"spending_limits,omitzero"`
 }
 
-// SpendingLimit is the most that an account may spend in each day, week or month.
+// SpendingLimit is the most that an account may spend in each day, week, month or year.
 type SpendingLimit struct {
 	Amount Amount `json:"amount"`
 
@@ -145,6 +148,9 @@ type SpendingLimit struct {
 
 	// When the next period begins.
 	Resets time.Time `json:"resets,omitzero"`
+
+	// Whether the limit gives back what a hold releases.
+	RestoreReleased bool `json:"restore_released,omitzero"`
 }
 
 // Entry is the change of one account by one posting, and its sums after that.
@@ -283,6 +289,8 @@ type Event struct {
 	Rest bool `json:"rest,omitzero"`
 
 	AmountMax Amount `json:"amount_max,omitzero"`
+
+	SpendingLimits []SpendingLimit `json:"spending_limits,omitzero"`
 
 	TransactionID string `json:"transaction_id"`
 

@@ -7,6 +7,8 @@ extension LedgerAccount {
   public var ceiling: ExactAmount? { source["ceiling"]?.amount }
   /// The field `spending_limit`.
   public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
+  /// The field `spending_limits`. All limits, the shortest period first.
+  public var spendingLimits: [LedgerPeriodLimit]? { source["spending_limits"]?.all(\.periodLimit) }
 }
 
 extension LedgerEntry {
@@ -87,6 +89,8 @@ extension LedgerEvent {
   public var isRest: Bool { source["rest"]?.bool == true }
   /// The field `amount_max`.
   public var amountMax: ExactAmount? { source["amount_max"]?.amount }
+  /// The field `spending_limits`.
+  public var spendingLimits: [LedgerPeriodLimit]? { source["spending_limits"]?.all(\.periodLimit) }
   /// The field `status`.
   public var status: String? { source["status"]?.text }
   /// The field `field`. The field that caused the rejection.

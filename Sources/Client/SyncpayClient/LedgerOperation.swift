@@ -63,6 +63,26 @@ public struct LedgerOperation: Sendable {
       limit.map { ["amount": $0.amount.json, "per": $0.per.rawValue.json] } ?? .null)
   }
 
+  /// Returns the same opening or change of an account, which replaces all its spending limits.
+  public func with(spendingLimits limits: [LedgerPeriodLimit]) -> LedgerOperation {
+    let all: [JSONDocument] = limits.map {
+      [
+        "amount": $0.amount.json, "per": $0.per.rawValue.json,
+        "restore_released": .bool($0.restoresReleased),
+      ]
+    }
+    return setting("spending_limits", .array(all))
+  }
+
+  /// Returns the same group with a total, which its legs from ``takingRest(atMost:)`` share.
+  public func with(total: ExactAmount) -> LedgerOperation { setting("total", total.json) }
+
+  /// Returns the same payment, hold, capture or refund as a leg that asks for what earlier legs
+  /// have left of their group's total. Its own amount is dropped, and may be nil.
+  public func takingRest(atMost amountMax: ExactAmount? = nil) -> LedgerOperation {
+    setting("amount", "rest").setting("amount_max", amountMax?.json ?? .null)
+  }
+
   /// Returns the same adjustment, which is rejected unless the hold still has this total.
   public func with(expectedAmount: ExactAmount) -> LedgerOperation {
     setting("expected_amount", expectedAmount.json)

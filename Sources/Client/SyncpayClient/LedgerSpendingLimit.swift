@@ -1,4 +1,4 @@
-/// The most that an account may spend in each period.
+/// The most that an account may spend in each period. ``LedgerPeriodLimit`` can also be yearly.
 public struct LedgerSpendingLimit: Hashable, Sendable {
   /// A calendar period in UTC.
   public enum Period: String, Sendable {

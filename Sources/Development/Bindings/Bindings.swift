@@ -26,7 +26,7 @@ package enum Bindings {
   /// The fields that a request of each type may have, besides `type` and `transaction_id`.
   static var requestFields: [(type: String, names: [String])] {
     EventKind.allCases.compactMap(\.operationType).map {
-      ($0.name, $0.fieldNames + ($0.kind.isDatable ? ["value_date"] : []))
+      ($0.name, $0.fieldNames + $0.legFieldNames + ($0.kind.isDatable ? ["value_date"] : []))
     }
   }
 

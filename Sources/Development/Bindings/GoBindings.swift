@@ -61,7 +61,7 @@ enum GoBindings {
         declared: ["account": "Name string", "floor": "Floor Amount"]),
       Record(
         name: "SpendingLimit",
-        text: "is the most that an account may spend in each day, week or month.",
+        text: "is the most that an account may spend in each day, week, month or year.",
         fields: ResponseField.spendingLimit),
       entry, event,
       Record(
@@ -149,6 +149,7 @@ enum GoBindings {
     case .texts: "[]string"
     case .entries: "[]Entry"
     case .spendingLimit: "*SpendingLimit"
+    case .spendingLimits: "[]SpendingLimit"
     case .object: "json.RawMessage"
     case .objects: "[]json.RawMessage"
     }

@@ -72,6 +72,7 @@ enum PythonBindings {
       case .metadata: ("dict[str, str]", "dict")
       case .texts: ("list[str]", "list")
       case .spendingLimit: ("SpendingLimit", "SpendingLimit.read")
+      case .spendingLimits: ("list[SpendingLimit]", "SpendingLimit.read_all")
       case .object: ("Fields", "dict")
       case .entries, .objects: ("list[Fields]", "list")
       }

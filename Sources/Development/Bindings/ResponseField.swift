@@ -8,7 +8,7 @@ struct ResponseField {
     case metadata
     /// An array of texts.
     case texts
-    case entries, spendingLimit
+    case entries, spendingLimit, spendingLimits
     /// Any other object, or an array of these. The clients pass them on as JSON.
     case object, objects
   }
@@ -78,6 +78,7 @@ struct ResponseField {
   private static func kind(ofList item: APISchema) -> Kind {
     if case .scalar = item.form { return .texts }
     if case .named("Entry") = item.form { return .entries }
+    if case .named("SpendingLimit") = item.form { return .spendingLimits }
     return .objects
   }
 }

@@ -118,6 +118,7 @@ enum ScriptBindings {
       case .texts: "string[]"
       case .entries: "Entry[]"
       case .spendingLimit: "SpendingLimit"
+      case .spendingLimits: "SpendingLimit[]"
       case .object: "Fields"
       case .objects: "Fields[]"
       }

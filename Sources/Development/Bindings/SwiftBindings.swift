@@ -53,6 +53,7 @@ enum SwiftBindings {
     case .metadata: (type, read) = ("[String: String]?", "pairs")
     case .texts: (type, read) = ("[String]?", #"all(\.text)"#)
     case .spendingLimit: (type, read) = ("LedgerSpendingLimit?", "spendingLimit")
+    case .spendingLimits: (type, read) = ("[LedgerPeriodLimit]?", #"all(\.periodLimit)"#)
     case .flag:
       (name, type, read) = (words == "Force" ? "isForced" : "is" + words, "Bool", "bool == true")
     // These fields are available through the property `json`.

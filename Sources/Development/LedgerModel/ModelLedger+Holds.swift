@@ -34,7 +34,7 @@ extension ModelLedger {
     case opening(AccountKey)
     case line(AccountKey)
     case account(AccountKey, Account)
-    case spending(AccountKey, Spending?)
+    case spending(AccountKey, [Spending])
     case step(StepID, Step?)
   }
 
@@ -73,7 +73,8 @@ extension ModelLedger {
     if let fault = fault(of: hold.rest, in: hold.accounts[0].currency) { return fault }
     let (keys, amount) = (hold.accounts, amount(of: hold.payment))
     take(amount, in: keys[0].currency, for: hold.rest)
-    if let fault = fault(from: keys[0], to: keys[1], amount, isForced: hold.isForced) {
+    if let fault = fault(from: keys[0], to: keys[1], amount, isForced: hold.isForced, hold: present)
+    {
       return fault
     }
     if openHolds.count >= openHoldsMax { return (.holdsFull, nil) }
@@ -127,11 +128,14 @@ extension ModelLedger {
     }
     if change.amount != nil, total <= hold.used { return (.belowCaptured, nil) }
     let (keys, more) = (hold.accounts, total - hold.amount)
-    if more > 0, let fault = fault(from: keys[0], to: keys[1], more, isForced: change.isForced) {
+    if more > 0,
+      let fault = fault(from: keys[0], to: keys[1], more, isForced: change.isForced, hold: id)
+    {
       return fault
     }
     if more > 0, total > keys[0].currency.minorUnitsMax { return (.balanceOverflow, nil) }
     post(.adjustHold, keys, moved: 0, held: more)
+    if more < 0 { restore(-more, of: id, to: keys[0]) }
     hold.amount = total
     if let seconds = change.timeoutSeconds {
       (hold.timeoutSeconds, hold.start) = (Int64(seconds), clock)
@@ -171,6 +175,7 @@ extension ModelLedger {
       if hold.used + moved > keys[0].currency.minorUnitsMax { return (.balanceOverflow, nil) }
     }
     let after: Int128 = capture.isFinal ? 0 : max(before - moved, 0)
+    restore(max(before - moved - after, 0), of: id, to: keys[0])
     hold.used += moved
     if hold.state == .open, after == 0 { hold.state = .captured }
     post(.capture, keys, moved: moved, held: after - before)
@@ -198,6 +203,7 @@ extension ModelLedger {
   private mutating func end(_ id: StepID, _ type: StepType, _ state: HoldState) {
     guard var hold = steps[id] else { return }
     post(type, hold.accounts, moved: 0, held: hold.used - hold.amount)
+    restore(hold.amount - hold.used, of: id, to: hold.accounts[0])
     hold.state = state
     set(id, hold)
   }

@@ -48,7 +48,8 @@ package struct ModelLedger {
     var status = AccountStatus.open
     var version: UInt64 = 1
     var metadataSequence: UInt64 = 0
-    var spending: Spending?
+    /// The spending limits, by ascending period.
+    var spending: [Spending] = []
 
     /// The sums after the account's last entry.
     package var last: Line { lines.last ?? Line() }
@@ -64,7 +65,7 @@ package struct ModelLedger {
         && (terms.floor, terms.ceiling, terms.status, terms.version)
           == (floor, ceiling, status, version)
         && terms.metadataSequence.rawValue == metadataSequence
-        && state.allowance.map(Spending.init) == spending
+        && spending.elementsEqual(state.allowances?.all ?? []) { $0.agrees(with: $1) }
     }
   }
 
@@ -101,6 +102,7 @@ package struct ModelLedger {
   /// The open holds.
   package internal(set) var openHolds: Set<StepID> = []
   var openHoldsMax = 10_000_000
+  var featureLevel: Int64 = 1
   private var voterCount: Int?
   /// The zone of the last closing or change of the rule.
   var zone = BookZone.utc
@@ -167,6 +169,7 @@ package struct ModelLedger {
     for change in changes {
       if change.key == .overdraft { mayOverdraw = change.value == 1 }
       if change.key == .accountsOpen { paymentsOpenAccounts = change.value == 1 }
+      if change.key == .featureLevel { featureLevel = change.value }
       if change.key == .openHoldsMax { openHoldsMax = Int(change.value) }
     }
   }
@@ -264,7 +267,7 @@ package struct ModelLedger {
     accounts[opening.account] = Account(
       floor: opening.floor, ceiling: opening.ceiling,
       metadataSequence: opening.metadata == nil ? 0 : sequence,
-      spending: spending(under: opening.spendingLimit, for: opening.account))
+      spending: spending(after: opening.spending, for: opening.account))
     return .applied
   }
 
@@ -279,9 +282,7 @@ package struct ModelLedger {
     if case .some(let ceiling) = change.ceiling { account.ceiling = ceiling }
     account.status = change.status ?? account.status
     if let metadata = change.metadata { account.metadataSequence = metadata.isEmpty ? 0 : sequence }
-    if let limit = change.spendingLimit {
-      account.spending = spending(under: limit, for: change.account)
-    }
+    account.spending = spending(after: change.spending, for: change.account)
     account.version += 1
     accounts[change.account] = account
     return .applied
@@ -337,7 +338,7 @@ package struct ModelLedger {
     let receiver = accounts[payment.receiver] ?? Account()
     var spare = sender.balance - sender.last.heldOut
     if case .amount(let floor) = sender.floor, floor > 0 { spare -= floor }
-    if let now = spending(of: payment.sender) {
+    for now in spending(of: payment.sender) {
       spare = min(spare, now.limit.minorUnits - now.spent)
     }
     let room = (receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
@@ -353,7 +354,8 @@ package struct ModelLedger {
   /// Returns why an amount cannot be moved or held. If it can, it counts toward the turnover and
   /// the spending limit.
   mutating func fault(
-    from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool, isRefund: Bool = false
+    from: AccountKey, to: AccountKey, _ amount: Int128, isForced: Bool, isRefund: Bool = false,
+    hold: StepID? = nil
   )
     -> Fault?
   {
@@ -368,7 +370,7 @@ package struct ModelLedger {
       if blocked.contains(accounts[key]?.status), !isForced { return (.accountFrozen, party) }
       if accounts[key]?.status == .closed { return (.accountClosed, party) }
     }
-    let isAllowed: Bool = isRefund || spend(amount, from: from)
+    let isAllowed: Bool = isRefund || spend(amount, from: from, for: hold)
     if amount == 0 { return nil }
     if isForced { return addTurnover(amount, from.currency) }
     let sender = accounts[from] ?? Account()

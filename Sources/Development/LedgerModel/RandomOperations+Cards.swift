@@ -39,10 +39,10 @@ extension RandomOperations {
       change.status = .receiveOnly
       return change
     case var change as ChangeAccount:
-      if roll >= 3 { change.spendingLimit = .some(roll >= 9 ? limit : nil) }
+      if roll >= 3 { change.spending = .one(roll >= 9 ? limit : nil) }
       return change
     case var opening as OpenAccount where roll >= 6:
-      opening.spendingLimit = limit
+      opening.spending = .one(limit)
       return opening
     case let hold as HoldOperation where roll < 2 && hold.payment.balancing == nil:
       var reserved: PaymentOperation = hold.payment

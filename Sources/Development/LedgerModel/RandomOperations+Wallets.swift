@@ -49,6 +49,22 @@ extension RandomOperations {
     return GroupOperation(legs, total: decimal(payment.amountMinorUnits, &random))
   }
 
+  /// Returns a change of the spending limits of a payment's sender.
+  package static func limiting(_ payment: PaymentDraft, using random: inout SeededGenerator)
+    -> ChangeAccount
+  {
+    let limits: [SpendingLimit] = SpendingPeriod.allCases.compactMap { period in
+      let units: Int128 = payment.amountMinorUnits * .random(in: 1...40, using: &random)
+      let roll: Int = .random(in: 0..<6, using: &random)
+      return roll < 2
+        ? nil
+        : SpendingLimit(min(units, Amount.minorUnitsMax), per: period, restoresReleased: roll > 2)
+    }
+    var change = ChangeAccount(PaymentOperation(payment).sender)
+    change.spending = Int.random(in: 0..<4, using: &random) == 0 ? .one(limits.last) : .all(limits)
+    return change
+  }
+
   /// Returns a capture of a hold, or else a refund.
   private static func leg(
     following original: any OperationContent, _ name: StepName, _ rest: RestAmount,

@@ -16,6 +16,7 @@ Amount = Decimal | int | str
 Balancing = Literal["sender", "receiver", "both"]
 Metadata = Mapping[str, str]
 Day = date | str
+Limit = SpendingLimit | Mapping[str, Amount]
 
 
 def day_text(day: Day) -> str:
@@ -69,8 +70,13 @@ def _exact(amount: Amount | None) -> str | None:
 
 def _limit(limit: SpendingLimit | Mapping[str, Amount] | None) -> Fields | None:
     if isinstance(limit, SpendingLimit):
-        return {"amount": _exact(limit.amount), "per": limit.per}
+        restores = {"restore_released": True} if limit.restore_released else {}
+        return {"amount": _exact(limit.amount), "per": limit.per} | restores
     return None if limit is None else {**limit, "amount": _exact(limit.get("amount"))}
+
+
+def _limits(limits: Iterable[Limit] | None) -> list[Fields | None] | None:
+    return None if limits is None else [_limit(one) for one in limits]
 
 
 def _make(kind: str, metadata: Metadata | None = None, **fields: object) -> Operation:
@@ -88,6 +94,7 @@ def payment(
     metadata: Metadata | None = None,
     balancing: Balancing | None = None,
     force: bool = False,
+    amount_max: Amount | None = None,
 ) -> Operation:
     """Moves money. With `balancing`, `amount` is the most to move, and may be "all".
 
@@ -96,6 +103,7 @@ def payment(
     return _make(
         "payment", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
         currency=currency, reference=reference, balancing=balancing, force=force or None,
+        amount_max=_exact(amount_max),
     )  # fmt: skip
 
 
@@ -110,12 +118,13 @@ def hold(
     metadata: Metadata | None = None,
     balancing: Balancing | None = None,
     force: bool = False,
+    amount_max: Amount | None = None,
 ) -> Operation:
     """Reserves money. `force` ignores limits and blocked accounts."""
     return _make(
         "hold", metadata, sender=sender, receiver=receiver, amount=_exact(amount),
         currency=currency, reference=reference, balancing=balancing,
-        timeout_seconds=timeout_seconds, force=force or None,
+        timeout_seconds=timeout_seconds, force=force or None, amount_max=_exact(amount_max),
     )  # fmt: skip
 
 
@@ -128,6 +137,7 @@ def capture(
     reference: str | None = None,
     metadata: Metadata | None = None,
     force: bool = False,
+    amount_max: Amount | None = None,
 ) -> Operation:
     """Moves what the hold with this id has reserved: `amount`, or all that remains.
 
@@ -135,7 +145,7 @@ def capture(
     """
     return _make(
         "capture", metadata, hold=hold, amount=_exact(amount), member=member, final=final,
-        reference=reference, force=force or None,
+        reference=reference, force=force or None, amount_max=_exact(amount_max),
     )  # fmt: skip
 
 
@@ -180,11 +190,12 @@ def refund(
     reference: str | None = None,
     metadata: Metadata | None = None,
     force: bool = False,
+    amount_max: Amount | None = None,
 ) -> Operation:
     """Moves money back along the payment, capture or group with this id."""
     return _make(
         "refund", metadata, payment=payment, amount=_exact(amount), member=member,
-        reference=reference, force=force or None,
+        reference=reference, force=force or None, amount_max=_exact(amount_max),
     )  # fmt: skip
 
 
@@ -245,10 +256,19 @@ def split(
 
 
 def group(
-    members: Iterable[Operation], *, reference: str | None = None, metadata: Metadata | None = None
+    members: Iterable[Operation],
+    *,
+    reference: str | None = None,
+    metadata: Metadata | None = None,
+    total: Amount | None = None,
 ) -> Operation:
-    """Applies all of its members or none. Their own ids are not used."""
-    return _make("group", metadata, operations=[one.fields for one in members], reference=reference)
+    """Applies all of its members or none. Their own ids are not used.
+
+    The payments, holds, captures and refunds whose amount is "rest" share `total`. Each asks for
+    what the earlier ones have left, up to its `amount_max`.
+    """
+    legs = [one.fields for one in members]
+    return _make("group", metadata, operations=legs, reference=reference, total=_exact(total))
 
 
 def open_account(
@@ -259,11 +279,13 @@ def open_account(
     ceiling: Amount | None = None,
     metadata: Metadata | None = None,
     spending_limit: SpendingLimit | Mapping[str, Amount] | None = None,
+    spending_limits: Iterable[Limit] | None = None,
 ) -> Operation:
     """Opens an account. `floor` may be "unlimited"."""
     return _make(
         "open_account", metadata, account=account, currency=currency, floor=_exact(floor),
         ceiling=_exact(ceiling), spending_limit=_limit(spending_limit),
+        spending_limits=_limits(spending_limits),
     )  # fmt: skip
 
 
@@ -277,11 +299,15 @@ def change_account(
     metadata: Metadata | None = None,
     expected_version: int | None = None,
     spending_limit: SpendingLimit | Mapping[str, Amount] | EllipsisType | None = ...,
+    spending_limits: Iterable[Limit] | None = None,
 ) -> Operation:
-    """Changes what is given. None removes a floor, a ceiling or a spending limit."""
+    """Changes what is given. None removes a floor, a ceiling or the spending limits.
+
+    `spending_limits` replaces all limits, and `spending_limit` the one with the shortest period.
+    """
     made = _make(
         "change_account", metadata, account=account, currency=currency, state=state,
-        expected_version=expected_version,
+        expected_version=expected_version, spending_limits=_limits(spending_limits),
     )  # fmt: skip
     for name, limit in (("floor", floor), ("ceiling", ceiling)):
         if not isinstance(limit, EllipsisType):

@@ -94,6 +94,11 @@ class _AccountFields:
     def spending_limit(self) -> SpendingLimit | None:
         return optional(self.fields, "spending_limit", SpendingLimit.read)
 
+    @property
+    def spending_limits(self) -> list[SpendingLimit] | None:
+        """All limits, the shortest period first."""
+        return optional(self.fields, "spending_limits", SpendingLimit.read_all)
+
 
 class _EntryFields:
     fields: Fields
@@ -285,6 +290,10 @@ class _OperationFields:
     @property
     def amount_max(self) -> Decimal | None:
         return optional(self.fields, "amount_max", exact)
+
+    @property
+    def spending_limits(self) -> list[SpendingLimit] | None:
+        return optional(self.fields, "spending_limits", SpendingLimit.read_all)
 
     @property
     def status(self) -> str:

@@ -27,17 +27,24 @@ def optional(given: Fields, name: str, read: Callable[[Any], Value]) -> Value | 
 
 @dataclass(frozen=True)
 class SpendingLimit:
-    """The most that an account may spend in each "day", "week" or "month", in UTC.
+    """The most that an account may spend in each "day", "week", "month" or "year", in UTC.
 
     A limit that was read from an account has a Decimal amount, and also `spent` and `resets`.
+    With `restore_released`, the limit gives back what a hold releases.
     """
 
     amount: Decimal | int | str
     per: str
     spent: Decimal | None = None
     resets: datetime | None = None
+    restore_released: bool = False
 
     @classmethod
     def read(cls, given: Fields) -> "SpendingLimit":
         resets = optional(given, "resets", datetime.fromisoformat)
-        return cls(exact(given["amount"]), given["per"], optional(given, "spent", exact), resets)
+        spent, restores = optional(given, "spent", exact), bool(given.get("restore_released"))
+        return cls(exact(given["amount"]), given["per"], spent, resets, restores)
+
+    @classmethod
+    def read_all(cls, given: list[Fields]) -> "list[SpendingLimit]":
+        return [cls.read(one) for one in given]

@@ -91,21 +91,27 @@ function make(type: string, given: object, extra: unknown): Operation {
   if ("transaction_id" in fields || "id" in fields) throw new TypeError("give an id with withId()");
   for (const [name, value] of Object.entries(fields)) {
     const isLimit = name === "floor" || name === "ceiling";
-    const isWord = value === "all" || (isLimit && (value === null || value === "unlimited"));
+    const isAmountWord = value === "all" || (value === "rest" && name === "amount");
+    const isWord = isAmountWord || (isLimit && (value === null || value === "unlimited"));
     if (
-      (isLimit || /^(expected_)?amount$|_min$|_max$/.test(name)) &&
+      (isLimit || /^(expected_)?amount$|^total$|_min$|_max$/.test(name)) &&
       value !== undefined &&
       !isWord
     ) {
       fields[name] = exact(value as Amount);
     }
   }
-  if (fields.spending_limit) {
-    // A limit that was read from an account also has fields that a request must not have.
-    const { spent: _, resets: __, ...limit } = plain(fields.spending_limit as Fields);
-    fields.spending_limit = { ...limit, amount: exact(limit.amount as Amount) };
+  if (fields.spending_limit) fields.spending_limit = requestedLimit(fields.spending_limit as Fields);
+  if (fields.spending_limits) {
+    fields.spending_limits = [...(fields.spending_limits as Fields[])].map(requestedLimit);
   }
   return new Operation(fields, newId());
+}
+
+/** A limit that was read from an account also has fields that a request must not have. */
+function requestedLimit(given: Fields): Fields {
+  const { spent: _, resets: __, ...limit } = plain(given);
+  return { ...limit, amount: exact(limit.amount as Amount) };
 }
 
 interface Texts {
@@ -118,12 +124,17 @@ interface Dated extends Texts {
   value_date?: string;
 }
 
-interface Posting extends Dated {
+interface Leg {
+  /** In a group with a `total`, the amount may be "rest". This is then the most that it takes. */
+  amount_max?: Amount;
+}
+
+interface Posting extends Dated, Leg {
   /** Ignores limits and blocked accounts. A capture may exceed or outlast its hold. */
   force?: boolean;
 }
 
-interface Transfer {
+interface Transfer extends Leg {
   sender: string;
   receiver: string;
   /** With `balancing` it is the most to move, and may be "all". */
@@ -134,8 +145,10 @@ interface Transfer {
 
 interface Limit {
   amount: Amount;
-  /** The period in UTC: "day", "week" or "month". */
+  /** The period in UTC: "day", "week", "month" or "year". */
   per: string;
+  /** Whether the limit gives back what a hold releases. */
+  restore_released?: boolean;
 }
 
 interface OfAccount {
@@ -207,8 +220,11 @@ export function check(
   return make("check", fields, arguments[1]);
 }
 
-/** Applies all of its members or none. Their own ids are not used. */
-export function group(members: Iterable<Operation>, fields: Dated = {}): Operation {
+/**
+ * Applies all of its members or none. Their own ids are not used. Those whose amount is "rest"
+ * share the `total`: each asks for what the earlier ones have left.
+ */
+export function group(members: Iterable<Operation>, fields: Dated & { total?: Amount } = {}): Operation {
   const operations = [...members].map((member) => member.fields);
   return make("group", { ...fieldsOf(fields, "group"), operations }, arguments[2]);
 }
@@ -219,18 +235,21 @@ export function openAccount(
     floor?: Amount;
     ceiling?: Amount;
     spending_limit?: Limit;
+    spending_limits?: readonly Limit[];
     metadata?: Metadata;
   },
 ): Operation {
   return make("open_account", fields, arguments[1]);
 }
 
-/** Changes what is given. Null removes a floor, a ceiling or a spending limit. */
+/** Changes what is given. Null removes a floor, a ceiling or the spending limits. */
 export function changeAccount(
   fields: OfAccount & {
     floor?: Amount | null;
     ceiling?: Amount | null;
     spending_limit?: Limit | null;
+    /** Replaces all spending limits. */
+    spending_limits?: readonly Limit[];
     state?: "open" | "frozen" | "closed" | "receive_only";
     metadata?: Metadata;
     expected_version?: number;

@@ -73,13 +73,14 @@ export const outcomeCodes = [
 
 /** The fields that a request of each type may have, besides `type` and `transaction_id`. */
 export const requestFields: Record<string, string | undefined> = {
-  open_account: "account currency floor ceiling metadata spending_limit",
-  change_account: "account currency floor ceiling state metadata expected_version spending_limit",
+  open_account: "account currency floor ceiling metadata spending_limit spending_limits",
+  change_account:
+    "account currency floor ceiling state metadata expected_version spending_limit spending_limits",
   define_currency: "currency decimals",
   payment:
     "sender receiver amount currency reference metadata balancing force amount_max value_date",
   hold:
-    "sender receiver amount currency reference metadata balancing force amount_max timeout_seconds",
+    "sender receiver amount currency reference metadata balancing force timeout_seconds amount_max",
   capture: "hold member amount final reference metadata force amount_max value_date",
   void: "hold member reference metadata",
   refund: "payment member amount reference metadata force amount_max value_date",
@@ -108,6 +109,8 @@ export interface Account {
   entry_count: number;
   metadata: Metadata;
   spending_limit?: SpendingLimit | null;
+  /** All limits, the shortest period first. */
+  spending_limits?: SpendingLimit[];
 }
 
 /** The most that an account may spend in each period. */
@@ -118,6 +121,8 @@ export interface SpendingLimit {
   spent?: Decimal;
   /** When the next period begins. */
   resets?: string;
+  /** Whether the limit gives back what a hold releases. */
+  restore_released?: boolean;
 }
 
 /** The change of one account by one posting, and its sums after that. */
@@ -199,6 +204,7 @@ export interface Trial {
   /** Whether the leg asked for the rest of its group's total. */
   rest?: boolean;
   amount_max?: Decimal;
+  spending_limits?: SpendingLimit[];
   transaction_id: string;
   status?: string;
   /** Either 'applied', or the code of the first rule that the operation breaks. */

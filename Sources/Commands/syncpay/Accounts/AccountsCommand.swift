@@ -50,12 +50,22 @@ struct AccountLimits: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "The most that the account may spend in each period: an amount, or 'none'.",
+      "The most that the account may spend in each period: an amount, or 'none'. It replaces the"
+        + " limit with the shortest period.",
       valueName: "amount"))
   var spendingLimit: String?
 
-  @Option(help: "The period of the spending limit, in UTC: day, week or month.")
+  @Option(help: "The period of the spending limit, in UTC: day, week, month or year.")
   var per: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "One of several spending limits, like day=50. Repeatable. These replace all earlier ones.",
+      valueName: "period=amount"))
+  var spendingLimits: [String] = []
+
+  @Flag(help: "Let these spending limits give back what a hold releases.")
+  var restoreReleased: Bool = false
 
   @Option(
     help: ArgumentHelp(
@@ -69,17 +79,38 @@ struct AccountLimits: ParsableArguments {
 
   func fields() throws -> [(String, JSONDocument?)] {
     guard (spendingLimit ?? "none" == "none") == (per == nil) else {
-      throw ValidationError("pass --spending-limit AMOUNT together with --per day, week or month.")
+      throw ValidationError(
+        "pass --spending-limit AMOUNT together with --per day, week, month or year.")
     }
-    let limit: JSONDocument? = spendingLimit.map { amount in
-      per.map { ["amount": .string(amount), "per": .string($0)] } ?? .null
+    guard spendingLimit == nil || spendingLimits.isEmpty else {
+      throw ValidationError("--spending-limit and --spending-limits cannot be combined.")
+    }
+    guard !restoreReleased || per != nil || !spendingLimits.isEmpty else {
+      throw ValidationError("--restore-released needs --spending-limit or --spending-limits.")
+    }
+    let one: JSONDocument? = spendingLimit.map { amount in
+      per.map { limit(amount, per: $0) } ?? .null
+    }
+    let all: [JSONDocument] = try spendingLimits.map { text in
+      let parts: [String] = text.split(separator: "=", maxSplits: 1).map(String.init)
+      guard parts.count == 2 else {
+        throw ValidationError("--spending-limits must be PERIOD=AMOUNT; it is '\(text.printable)'.")
+      }
+      return limit(parts[1], per: parts[0])
     }
     return [
-      ("spending_limit", limit),
+      ("spending_limit", one), (SpendingChange.listField, all.isEmpty ? nil : .array(all)),
       ("floor", floor.map { $0 == "rule" ? .null : .string($0) }),
       ("ceiling", ceiling.map { $0 == "none" ? .null : .string($0) }),
       ("metadata", try JSONDocument(metadata: metadata)),
     ]
+  }
+
+  private func limit(_ amount: String, per period: String) -> JSONDocument {
+    JSONDocument(present: [
+      ("amount", .string(amount)), ("per", .string(period)),
+      ("restore_released", restoreReleased ? .bool(true) : nil),
+    ])
   }
 }
 
@@ -139,7 +170,8 @@ struct AccountsSet: OperatorCommand {
 
   func validate() throws {
     guard try limits.fields().contains(where: { $0.1 != nil }) else {
-      throw ValidationError("pass --floor, --ceiling, --spending-limit or --metadata.")
+      throw ValidationError(
+        "pass --floor, --ceiling, --spending-limit, --spending-limits or --metadata.")
     }
   }
 

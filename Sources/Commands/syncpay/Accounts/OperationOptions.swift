@@ -118,14 +118,17 @@ extension NodeOptions {
 }
 
 extension JSONDocument.Member {
-  /// The value as display text, with a spending limit put into words.
+  /// The value as display text, with spending limits put into words.
   var cell: String {
-    guard name == SpendingLimit.fieldName, let amount = value["amount"], let per = value["per"]
-    else { return value.cell }
-    let use: String? = value["spent"].map {
-      ", \($0.cell) spent, resets \(value["resets"]?.cell ?? "")"
+    guard [SpendingLimit.fieldName, SpendingChange.listField].contains(name), value != .null else {
+      return value.cell
     }
-    return "\(amount.cell) per \(per.cell)" + (use ?? "")
+    let all: [String] = (value.elements ?? [value]).map { limit in
+      "\(limit["amount"]?.cell ?? "") per \(limit["per"]?.cell ?? "")"
+        + (limit["restore_released"]?.bool == true ? ", restores released" : "")
+        + (limit["spent"].map { ", \($0.cell) spent, resets \(limit["resets"]?.cell ?? "")" } ?? "")
+    }
+    return all.isEmpty ? "-" : all.joined(separator: "; ")
   }
 }
 

@@ -52,6 +52,16 @@ struct TypedFields {
       }
       checked = checked.setting(path, to: .string(String(decoding: number ?? [], as: UTF8.self)))
     }
+    if let limits = operation[SpendingChange.listField]?.elements {
+      var all: [JSONDocument] = []
+      for limit in limits {
+        let single = JSONDocument(present: [
+          ("currency", operation["currency"]), (SpendingLimit.fieldName, limit),
+        ])
+        all.append(try await self.checked(single)[SpendingLimit.fieldName] ?? limit)
+      }
+      checked = checked.setting([SpendingChange.listField], to: .array(all))
+    }
     guard let members = operation["operations"]?.elements else { return checked }
     var all: [JSONDocument] = []
     for member in members {

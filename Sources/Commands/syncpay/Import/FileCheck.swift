@@ -57,7 +57,7 @@ final class FileCheck {
     unlimited.floor = .unlimited
     for key in accounts.hidden { forecast.add(key, AccountSums(), unlimited) }
     for (key, account) in accounts.existing {
-      forecast.add(key, account.sums, account.terms, allowance: account.allowance)
+      forecast.add(key, account.sums, account.terms, allowances: account.allowances)
     }
     findings.uncheckedCount = accounts.hidden.count
     if !lacksAccounts { findings.opened = accounts.missing.intersection(keys).sorted() }
@@ -212,7 +212,7 @@ final class FileCheck {
       findings.add(
         read, row: row, code: missing.code.name, account: key, reason: missing.reason(naming: key))
     }
-    if accounts.existing[payment.sender]?.allowance != nil {
+    if accounts.existing[payment.sender]?.allowances != nil {
       findings.spending[payment.sender, default: 0] += payment.minorUnits
     }
     guard let rejection = forecast.pay(payment) else { return }

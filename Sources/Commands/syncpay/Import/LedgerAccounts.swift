@@ -8,7 +8,7 @@ struct LedgerAccounts {
   struct Account: Equatable {
     var sums: AccountSums = AccountSums()
     var terms: AccountTerms = AccountTerms()
-    var allowance: Allowance?
+    var allowances: Allowances?
   }
 
   /// A page of the list of accounts takes a node about as long as this many single reads.
@@ -106,12 +106,19 @@ extension LedgerAccounts.Account {
     (terms.status, terms.ceiling) = (status, units("ceiling"))
     terms.floor =
       json["floor"] == "unlimited" ? .unlimited : units("floor").map { .amount($0) } ?? .byRule
-    guard let limit = json[SpendingLimit.fieldName], let most = units("amount", in: limit),
-      let period = SpendingPeriod.allCases.first(where: { $0.name == limit["per"]?.text })
-    else { return }
-    allowance = Allowance(
-      SpendingLimit(max(most, 0), per: period), today: .first, eras: EraStarts())
-    allowance?.spent = max(units("spent", in: limit) ?? 0, 0)
+    // Nodes before 1.6.0 report only one limit.
+    let limits: [JSONDocument] =
+      json[SpendingChange.listField]?.elements ?? [json[SpendingLimit.fieldName] ?? .null]
+    allowances = Allowances(
+      SpendingPeriod.allCases.compactMap { period in
+        guard let limit = limits.first(where: { $0["per"]?.text == period.name }),
+          let most = units("amount", in: limit)
+        else { return nil }
+        var allowance = Allowance(
+          SpendingLimit(max(most, 0), per: period), today: .first, eras: EraStarts())
+        allowance.spent = max(units("spent", in: limit) ?? 0, 0)
+        return allowance
+      })
   }
 }
 

@@ -1,15 +1,15 @@
 package import LedgerRecords
 
 /// An account as it is after some event.
-package struct AccountState: Hashable, Sendable, BitwiseCopyable {
+package struct AccountState: Hashable, Sendable {
   /// The sums of the account's entries.
   package internal(set) var sums = AccountSums()
   /// The account's limits and its status.
   package internal(set) var terms = AccountTerms()
   /// Number of open holds from or to the account. A hold may reserve nothing.
   package internal(set) var openHoldCount: UInt32 = 0
-  /// The spending limit with what has been spent, or nil if the account has no limit.
-  package internal(set) var allowance: Allowance?
+  /// The spending limits with what has been spent, or nil if the account has no limit.
+  package internal(set) var allowances: Allowances?
 
   /// Rejects an account whose state does not allow the step.
   func checkOpen(as party: FaultyField, for step: OperationStep) throws(Rejection) {

@@ -110,6 +110,7 @@ extension LedgerState {
     for event in events {
       for facts in try excerpt.steps?.facts(of: event) ?? [] {
         steps.set(facts.renumbered(renumbered))
+        if let shares = excerpt.steps?.shares(of: facts.id) { steps.shares[facts.id] = shares }
       }
     }
     hidden.accountCount = excerpt.accountCount - accounts.count

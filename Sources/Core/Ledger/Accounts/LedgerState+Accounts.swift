@@ -46,10 +46,11 @@ extension LedgerState {
     accounts.find(key.name, key.currency).map { shownState($0) }
   }
 
-  /// Returns an account's state for readers, who only have to advance its allowance to their day.
+  /// Returns an account's state for readers, who only have to advance its allowances to their day.
   private func shownState(_ number: Int) -> AccountState {
     var state: AccountState = accounts.state(number)
-    state.allowance?.catchUp(with: cluster.eras)
+    let eras: EraStarts = cluster.eras
+    state.allowances?.update { $0.catchUp(with: eras) }
     return state
   }
 

@@ -18,13 +18,13 @@ package struct PaymentForecast: ~Copyable {
 
   /// Adds an account. Precondition: it was not added before.
   package mutating func add(
-    _ key: AccountKey, _ sums: AccountSums, _ terms: AccountTerms, allowance: Allowance? = nil
+    _ key: AccountKey, _ sums: AccountSums, _ terms: AccountTerms, allowances: Allowances? = nil
   ) {
     precondition(ledger.accounts.find(key.name, key.currency) == nil, "the account is new")
     // The table keeps held sums only for an account that has open holds.
     let holdCount: UInt32 = sums.heldIn == 0 && sums.heldOut == 0 ? 0 : 1
     ledger.accounts.set(
-      AccountState(sums: sums, terms: terms, openHoldCount: holdCount, allowance: allowance),
+      AccountState(sums: sums, terms: terms, openHoldCount: holdCount, allowances: allowances),
       of: ledger.accounts.open(key))
   }
 

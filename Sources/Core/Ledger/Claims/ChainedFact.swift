@@ -49,7 +49,8 @@ extension LedgerState {
     for event in events {
       let fact = ChainedFact(
         key: withUnsafeBytes(of: event.rawValue.bigEndian) { Array($0) },
-        opening: value(of: used.steps[event] ?? []), closing: value(of: steps.all(of: event)))
+        opening: value(of: used.steps[event] ?? [], used.shares),
+        closing: value(of: steps.all(of: event), steps.shares))
       visit(fact, event)
     }
   }

@@ -31,7 +31,7 @@ extension LedgerState {
       item(.account, value(of: number, state) + key(of: accounts.key(number)))
     }
     for (_, all) in used.steps.sorted(by: { $0.key < $1.key }) where !all.isEmpty {
-      item(.steps, value(of: all))
+      item(.steps, value(of: all, used.shares))
     }
     let known = used.ids.values.filter { !$0.entry.isEmpty }
     for id in known.sorted(by: { $0.entry.sequence < $1.entry.sequence }) {
@@ -56,9 +56,9 @@ extension LedgerState {
     return writer.bytes
   }
 
-  func value(of all: some Sequence<StepFacts>) -> [UInt8] {
+  func value(of all: some Sequence<StepFacts>, _ shares: ShareTable) -> [UInt8] {
     var writer = ByteWriter()
-    for facts in all { facts.renumbered(hidden.number).store(into: &writer) }
+    for facts in all { shares.store(facts.renumbered(hidden.number), into: &writer) }
     return writer.bytes
   }
 
@@ -114,10 +114,10 @@ extension LedgerState {
     let currency = try reader.storedCurrency(in: bytes)
     let name = bytes.extracting(try reader.skip(reader.remaining)).withUnsafeBytes { [UInt8]($0) }
     // No log reaches larger sums, so the rules do not expect them.
-    let sums = [
-      balance, state.sums.received, state.sums.heldIn, state.sums.heldOut,
-      state.allowance?.spent ?? 0,
-    ]
+    let sums =
+      [
+        balance, state.sums.received, state.sums.heldIn, state.sums.heldOut,
+      ] + (state.allowances?.all.map(\.spent) ?? [])
     let limit = 1 << 120 + (turnovers[currency] ?? 0).magnitude
     guard sums.allSatisfy({ $0.magnitude < limit }), state.terms.version < 1 << 60,
       (1...NameText.nameByteCountMax).contains(name.count), accounts.find(name, currency) == nil,
@@ -132,8 +132,9 @@ extension LedgerState {
   private mutating func loadSteps(
     _ reader: inout ByteReader, in bytes: borrowing RawSpan, _ head: LedgerHead
   ) throws(DecodeError) -> Bool {
-    while !reader.isAtEnd, try reader.isPresent(in: bytes) {
-      let facts = try StepFacts(from: &reader, in: bytes, accountCount: head.accountCount)
+    while !reader.isAtEnd,
+      let facts = try steps.shares.load(from: &reader, in: bytes, accountCount: head.accountCount)
+    {
       guard let sender = claimed?.ownNumbers[UInt32(facts.sender)],
         let receiver = claimed?.ownNumbers[UInt32(facts.receiver)], sender != receiver,
         facts.id.sequence <= lastSequence, steps[facts.id] == nil

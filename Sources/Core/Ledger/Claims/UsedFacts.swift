@@ -29,6 +29,8 @@ struct UsedFacts: Sendable {
   var absent: Set<AccountKey> = []
   /// The steps of earlier events, as they were before the segment.
   var steps: [EventSequence: [StepFacts]] = [:]
+  /// The shares of these steps, likewise.
+  var shares = ShareTable()
   var ids: [TransactionKey: KnownID] = [:]
 
   /// Records that the segment uses an account. Precondition: it is recorded before the segment
@@ -57,6 +59,7 @@ extension LedgerState {
     let all = Array(steps.all(of: sequence))
     used.steps[sequence] = all
     for facts in all {
+      if let shares = steps.shares[facts.id] { used.shares[facts.id] = shares }
       used.note(facts.sender, in: accounts)
       used.note(facts.receiver, in: accounts)
     }

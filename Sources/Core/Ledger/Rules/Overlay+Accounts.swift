@@ -16,7 +16,7 @@ extension Overlay {
     if opening.metadata != nil { terms.metadataSequence = sequence }
     openIfNew(slot, over: ledger)
     set(terms, of: slot)
-    setSpendingLimit(opening.spendingLimit, of: slot, over: ledger)
+    if let spending = opening.spending { apply(spending, to: slot, over: ledger) }
   }
 
   mutating func change(
@@ -39,7 +39,7 @@ extension Overlay {
     if let metadata = change.metadata {
       terms.metadataSequence = metadata.isEmpty ? .zero : sequence
     }
-    if let limit = change.spendingLimit { setSpendingLimit(limit, of: slot, over: ledger) }
+    if let spending = change.spending { apply(spending, to: slot, over: ledger) }
     terms.version &+= 1
     set(terms, of: slot)
   }

@@ -19,6 +19,7 @@ extension Overlay {
     (hold.madeNanoseconds, hold.timeoutSeconds) = (ledger.batchTime.corrected, step.timeoutSeconds)
     if let proven = ledger.batchTime.proven { hold.startTimeout(at: proven.latest) }
     set(hold)
+    addShares(amount, of: hold.id, from: parties.sender, over: ledger)
   }
 
   /// Adjusts a hold. Only a raise checks limits and states, like a new hold of the difference.
@@ -49,6 +50,8 @@ extension Overlay {
       hold.replaceTimeout(step.timeoutSeconds, at: ledger.batchTime.proven?.latest)
     }
     set(hold)
+    if change > 0 { addShares(change, of: hold.id, from: parties.sender, over: ledger) }
+    if change < 0 { restore(-change, of: hold, to: parties.sender, over: ledger) }
   }
 
   /// Captures a hold. No floor or ceiling is checked, because the hold has reserved the money or
@@ -83,6 +86,7 @@ extension Overlay {
     if ends { hold.state = .captured }
     set(hold)
     set(newFacts(.capture, moved, between: parties))
+    if ends { restore(max(remaining - moved, 0), of: hold, to: parties.sender, over: ledger) }
   }
 
   /// Returns the hold that a step names. It is open, unless the step is a forced capture with an
@@ -132,5 +136,6 @@ extension Overlay {
     var ended = hold
     ended.state = state
     set(ended)
+    restore(hold.remainingUnits, of: ended, to: parties.sender, over: ledger)
   }
 }

@@ -53,7 +53,7 @@ extension Overlay {
       let from = slots[parties.sender].state ?? AccountState()
       let floor = from.terms.lowest(needsFunds: false) ?? 0
       most = min(most, from.sums.available &- max(floor, 0))
-      most = min(most, allowance(of: parties.sender, over: ledger)?.remaining ?? most)
+      most = min(most, allowances(of: parties.sender, over: ledger)?.remaining ?? most)
     }
     if balancing != .sender {
       let to = slots[parties.receiver].state ?? AccountState()
@@ -81,7 +81,7 @@ extension Overlay {
     guard step.isForced || from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
-    if from.allowance != nil { try spend(amount, for: step, from: parties.sender, over: ledger) }
+    if from.allowances != nil { try spend(amount, for: step, from: parties.sender, over: ledger) }
     guard
       step.isForced || !checksLimits(of: parties.receiver, over: ledger) || to.ceilingAllows(amount)
     else {

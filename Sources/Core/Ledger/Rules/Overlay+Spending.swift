@@ -2,35 +2,90 @@ import LedgerRecords
 
 /// The rules of spending limits.
 extension Overlay {
-  /// Returns an account's allowance at the time of the batch, or nil if it has no spending limit.
-  func allowance(of slot: Int, over ledger: borrowing LedgerState) -> Allowance? {
-    guard var allowance = slots[slot].state?.allowance else { return nil }
-    allowance.catchUp(with: ledger.cluster.eras)
-    allowance.advance(to: ledger.batchTime.day)
-    return allowance
+  /// The current step, or nil below the level at which holds have shares.
+  private func countingStep(over ledger: borrowing LedgerState) -> StepID? {
+    ledger.cluster.policy[.featureLevel] >= FeatureLevel.severalLimits
+      ? StepID(sequence, member: member) : nil
   }
 
-  /// Counts an amount against the sender's spending limit, or rejects it. Refunds are exempt.
+  /// Returns an account's allowances at the time of the batch, or nil if it has no spending limit.
+  func allowances(of slot: Int, over ledger: borrowing LedgerState) -> Allowances? {
+    guard var allowances = slots[slot].state?.allowances else { return nil }
+    let (eras, today, step) = (
+      ledger.cluster.eras, ledger.batchTime.day, countingStep(over: ledger)
+    )
+    allowances.update {
+      $0.catchUp(with: eras)
+      $0.advance(to: today, at: step)
+    }
+    return allowances
+  }
+
+  /// Counts an amount against the sender's spending limits, or rejects it. Refunds are exempt.
   mutating func spend(
     _ amount: Int128, for step: OperationStep, from slot: Int, over ledger: borrowing LedgerState
   ) throws(Rejection) {
-    guard step.action != .refund, var allowance = allowance(of: slot, over: ledger) else { return }
-    guard step.isForced || amount <= allowance.remaining else {
-      throw Rejection(.aboveSpendingLimit)
+    guard step.action != .refund, var allowances = allowances(of: slot, over: ledger) else {
+      return
     }
-    allowance.spent += amount
-    setAllowance(allowance, of: slot)
+    guard step.isForced || amount <= allowances.remaining else {
+      let exceeded: [Allowance] = allowances.all.filter { amount > $0.remaining }
+      let hasHints: Bool = ledger.cluster.policy[.featureLevel] >= FeatureLevel.rejectionHints
+      throw Rejection(
+        .aboveSpendingLimit,
+        hints: hasHints ? RejectionHints(exceeded.map { .exceeding($0.limit.period) }) : [])
+    }
+    allowances.update { $0.spent += amount }
+    setAllowances(allowances, of: slot)
   }
 
-  /// Sets or removes a spending limit. Only a limit with the same period keeps what was spent.
-  mutating func setSpendingLimit(
-    _ limit: SpendingLimit?, of slot: Int, over ledger: borrowing LedgerState
-  ) {
-    guard let limit else { return setAllowance(nil, of: slot) }
-    if var kept = allowance(of: slot, over: ledger), kept.limit.period == limit.period {
-      kept.setLimit(limit)
-      return setAllowance(kept, of: slot)
+  /// Changes the spending limits. A period that stays keeps what was spent.
+  mutating func apply(_ change: SpendingChange, to slot: Int, over ledger: borrowing LedgerState) {
+    let earlier: [Allowance] = allowances(of: slot, over: ledger)?.all ?? []
+    let (eras, today, step) = (
+      ledger.cluster.eras, ledger.batchTime.day, countingStep(over: ledger)
+    )
+    let all: [Allowance] = change.applied(to: earlier.map(\.limit)).map { limit in
+      var allowance: Allowance =
+        earlier.first { $0.limit.period == limit.period }
+        ?? Allowance(limit, today: today, eras: eras, at: step)
+      allowance.setLimit(limit)
+      return allowance
     }
-    setAllowance(Allowance(limit, today: ledger.batchTime.day, eras: ledger.cluster.eras), of: slot)
+    setAllowances(Allowances(all), of: slot)
+  }
+
+  /// Notes that a hold, or its raise, has just spent an amount.
+  mutating func addShares(
+    _ amount: Int128, of hold: StepID, from slot: Int, over ledger: borrowing LedgerState
+  ) {
+    guard let allowances = slots[slot].state?.allowances, amount > 0,
+      let step = countingStep(over: ledger)
+    else { return }
+    let earlier: HoldShares? = shares(of: hold, over: ledger)
+    set(HoldShares(in: allowances, at: step) { amount + (earlier?.share(in: $0) ?? 0) }, of: hold)
+  }
+
+  /// Gives what a hold has released back to the limits that ask for it, up to the hold's shares.
+  mutating func restore(
+    _ released: Int128, of hold: StepFacts, to slot: Int, over ledger: borrowing LedgerState
+  ) {
+    guard let earlier = shares(of: hold.id, over: ledger) else { return }
+    if !hold.isOpenHold { set(nil, of: hold.id) }
+    func returned(to allowance: Allowance) -> Int128 {
+      allowance.limit.restoresReleased
+        ? min(released, earlier.share(in: allowance), allowance.spent) : 0
+    }
+    guard var allowances = allowances(of: slot, over: ledger),
+      allowances.all.contains(where: { returned(to: $0) > 0 })
+    else { return }
+    if hold.isOpenHold {
+      let left = HoldShares(in: allowances, at: StepID(sequence, member: member)) {
+        earlier.share(in: $0) - returned(to: $0)
+      }
+      set(left, of: hold.id)
+    }
+    allowances.update { $0.spent -= returned(to: $0) }
+    setAllowances(allowances, of: slot)
   }
 }

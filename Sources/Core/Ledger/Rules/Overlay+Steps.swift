@@ -29,8 +29,7 @@ extension Overlay {
         if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
         throw Rejection(
           error.code, of: error.faulty, member: member, originalMember: error.originalMember,
-          hints: ledger.cluster.policy[.featureLevel] >= FeatureLevel.rejectionHints
-            ? error.hints : [])
+          hints: error.hints)
       }
     }
     try checkTotal()

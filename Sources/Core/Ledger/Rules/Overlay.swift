@@ -45,6 +45,8 @@ struct Overlay: Sendable {
   private(set) var steps: [StepFacts] = []
   /// The last position of each id in the steps after the first ``searchedCountMax``.
   private var stepPlaces: [StepID: Int] = [:]
+  /// The shares of holds that were set or removed, in order. A hold may occur again.
+  private(set) var shares: [(hold: StepID, shares: HoldShares?)] = []
   /// The change of the number of open holds.
   private var holdCountChange = 0
 
@@ -74,6 +76,7 @@ struct Overlay: Sendable {
     steps.removeAll(keepingCapacity: true)
     if !slotsByAccount.isEmpty { slotsByAccount = [:] }
     if !stepPlaces.isEmpty { stepPlaces = [:] }
+    if !shares.isEmpty { shares = [] }
     if !unchecked.isEmpty { unchecked = [] }
     if !currencies.isEmpty { currencies = [] }
     if !turnovers.isEmpty { turnovers.removeAll(keepingCapacity: true) }
@@ -142,6 +145,12 @@ struct Overlay: Sendable {
     return original.steps.first { $0.id == id }
   }
 
+  /// Returns the shares of a hold, with the changes.
+  func shares(of hold: StepID, over ledger: borrowing LedgerState) -> HoldShares? {
+    if let changed = shares.last(where: { $0.hold == hold }) { return changed.shares }
+    return ledger.steps.shares[hold]
+  }
+
   /// Returns whether the rules that depend on an account's balance are checked. A dry run leaves no
   /// trace, so it must not disclose a balance that its client may neither read nor spend.
   mutating func checksLimits(of slot: Int, over ledger: borrowing LedgerState) -> Bool {
@@ -199,10 +208,13 @@ struct Overlay: Sendable {
   /// Sets the terms of an account that exists.
   mutating func set(_ terms: AccountTerms, of slot: Int) { slots[slot].state?.terms = terms }
 
-  /// Sets the allowance of an account that exists.
-  mutating func setAllowance(_ allowance: Allowance?, of slot: Int) {
-    slots[slot].state?.allowance = allowance
+  /// Sets the allowances of an account that exists.
+  mutating func setAllowances(_ allowances: Allowances?, of slot: Int) {
+    slots[slot].state?.allowances = allowances
   }
+
+  /// Sets or removes the shares of a hold.
+  mutating func set(_ new: HoldShares?, of hold: StepID) { shares.append((hold, new)) }
 
   /// Sets the facts of a step.
   mutating func set(_ facts: StepFacts) {
@@ -262,6 +274,7 @@ extension LedgerState {
       if let number = slot.number, let state = slot.state { accounts.set(state, of: number) }
     }
     if !overlay.steps.isEmpty { commit(overlay.steps, of: overlay.sequence) }
+    for (hold, shares) in overlay.shares { steps.shares[hold] = shares }
     if results.isKept { results.rows.reserve(keyCount: accounts.count + 1) }
     for (slot, entry) in overlay.entries {
       emit(entry, of: overlay.number(of: slot))

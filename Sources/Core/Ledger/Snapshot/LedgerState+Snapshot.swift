@@ -131,10 +131,10 @@ extension AccountState {
   /// Most bytes that ``write(to:)`` writes.
   static var byteCountMax: Int {
     10 * ByteOutput.varintByteCountMax + 2 * ByteOutput.varint128ByteCountMax + 3
-      + Allowance.byteCountMax
+      + Allowances.byteCountMax
   }
 
-  /// The bit of the status byte that says that an allowance follows.
+  /// The bit of the status byte that says that allowances follow.
   private static var allowanceFlag: UInt8 { 0x80 }
 
   func encode(into writer: inout ByteWriter) {
@@ -148,8 +148,8 @@ extension AccountState {
     output.varint(sums.entryCount)
     output.floor(terms.floor)
     output.ceiling(terms.ceiling)
-    output.integer(terms.status.rawValue | (allowance == nil ? 0 : Self.allowanceFlag))
-    allowance?.write(to: &output)
+    output.integer(terms.status.rawValue | (allowances == nil ? 0 : Self.allowanceFlag))
+    allowances?.write(to: &output)
     output.varint(terms.version)
     output.varint(terms.metadataSequence.rawValue)
     output.varint(UInt64(openHoldCount))
@@ -169,7 +169,7 @@ extension AccountState {
       throw .invalidField("operation.choice", offset: reader.offset - 1)
     }
     terms.status = status
-    if byte & Self.allowanceFlag != 0 { allowance = try Allowance(from: &reader, in: bytes) }
+    if byte & Self.allowanceFlag != 0 { allowances = try Allowances(from: &reader, in: bytes) }
     terms.version = try reader.varint(in: bytes)
     terms.metadataSequence = EventSequence(try reader.varint(in: bytes))
     openHoldCount = UInt32(truncatingIfNeeded: try reader.varint(in: bytes))

@@ -62,7 +62,7 @@ package final class StateComparison: Sendable {
     let (own, evicted) = (saved.steps, saved.old.evictedThrough)
     let first: UInt32 = UInt32(saved.results.sealed.count { $0.events.upperBound <= evicted } + 1)
     return own.openHoldCount == all.openHoldCount && own.movementCount == all.movementCount
-      && own.parts.joined().allSatisfy { all[$0.id] == $0 }
+      && own.shares == all.shares && own.parts.joined().allSatisfy { all[$0.id] == $0 }
       && all.parts(changedFrom: first).joined().allSatisfy {
         $0.segment < first || own[$0.id] == $0
       }

@@ -1,7 +1,7 @@
 import LedgerRecords
 import Bytes
 
-/// The steps in a snapshot: items of u8 1 and facts, then one of u8 0 and the number of movements.
+/// The steps in a snapshot: an item for each facts with their shares, then one of u8 0 and the number of movements.
 extension StepTable {
   func write<E: Error>(
     to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void
@@ -9,7 +9,7 @@ extension StepTable {
     var writer = ByteWriter()
     pieces.start(.steps)
     for facts in parts.joined() {
-      facts.store(into: &writer)
+      shares.store(facts, into: &writer)
       try pieces.append(writer.bytes, emit)
       writer.bytes.removeAll(keepingCapacity: true)
     }
@@ -25,14 +25,14 @@ extension StepTable {
     _ head: LedgerSnapshotHead, after last: inout StepID
   ) throws(DecodeError) -> Bool {
     for item in 1...itemCount {
-      guard try reader.isPresent(in: piece) else {
+      guard let facts = try shares.load(from: &reader, in: piece, accountCount: head.accountCount)
+      else {
         movementCount = try reader.varint(in: piece)
         guard movementCount >> 62 == 0, item == itemCount else {
           throw .invalidField("ledger.steps", offset: 0)
         }
         return true
       }
-      let facts = try StepFacts(from: &reader, in: piece, accountCount: head.accountCount)
       guard facts.id > last, facts.id.sequence <= head.lastSequence else {
         throw .invalidField("ledger.step", offset: reader.offset)
       }

@@ -35,7 +35,7 @@ struct AccountTable: ~Copyable {
   /// By number. Only those of accounts with wide limits count; later ones may be missing.
   private var wideLimits = FlatStorage<StoredTerms.Rest>()
   /// The allowances of the accounts that have a spending limit, by account number.
-  private var allowances: [Int: Allowance] = [:]
+  private var allowances: [Int: Allowances] = [:]
   /// The wide currencies of the accounts, and the place of each in this list.
   private var wideCurrencies: [Currency] = []
   private var widePlaces: [Currency: Int] = [:]
@@ -246,7 +246,7 @@ struct AccountTable: ~Copyable {
   @inline(__always)
   func state(_ number: Int) -> AccountState {
     var state: AccountState = stateWithoutAllowance(number)
-    if accounts[number].terms.hasAllowance { state.allowance = allowances[number] }
+    if accounts[number].terms.hasAllowance { state.allowances = allowances[number] }
     return state
   }
 
@@ -266,8 +266,8 @@ struct AccountTable: ~Copyable {
 
   mutating func set(_ state: AccountState, of number: Int) {
     set(state.sums, of: number)
-    let hasAllowance: Bool = state.allowance != nil
-    if hasAllowance || accounts[number].terms.hasAllowance { allowances[number] = state.allowance }
+    let hasAllowance: Bool = state.allowances != nil
+    if hasAllowance || accounts[number].terms.hasAllowance { allowances[number] = state.allowances }
     accounts[number].terms = StoredTerms(state.terms, hasAllowance: hasAllowance)
     if accounts[number].terms.isWide {
       while wideLimits.count <= number { wideLimits.append(StoredTerms.Rest()) }

@@ -178,8 +178,8 @@ extension LedgerState {
         accumulator.mix(
           appliedWithSender: overlay.entries[0].entry.sums.balance,
           receiver: overlay.entries[1].entry.sums.balance)
-        if let allowance = overlay.slots[overlay.entries[0].slot].state?.allowance {
-          accumulator.mix(allowance)
+        if let allowances = overlay.slots[overlay.entries[0].slot].state?.allowances {
+          accumulator.mix(allowances)
         }
       } else {
         accumulator.mix(overlay, of: kind, hidden)

@@ -12,7 +12,7 @@ import Bytes
 ///   they first do: the sender before the receiver, and members in order. A refund of a whole group
 ///   looks up the receivers of all members, and then their senders from the last to the first;
 /// - the facts that its rules set, in order, also those that they set twice: a capture sets those
-///   of its hold before its own;
+///   of its hold before its own; and likewise the ``HoldShares``;
 /// - the numbers of accounts, and so the order in which they are opened;
 /// - the bytes of ``AccountState/write(to:)`` and ``StepFacts/write(to:)``.
 ///
@@ -67,11 +67,15 @@ struct OutcomeAccumulator {
       let own = facts.renumbered { hidden.number($0) }
       mix(atMost: StepFacts.byteCountMax) { own.write(to: &$0) }
     }
+    for (hold, shares) in overlay.shares {
+      mix(hold.rawValue)
+      mix(atMost: HoldShares.byteCountMax) { shares?.write(to: &$0) }
+    }
   }
 
-  /// Adds the sender's allowance after a plain payment.
-  mutating func mix(_ allowance: Allowance) {
-    mix(atMost: Allowance.byteCountMax) { allowance.write(to: &$0) }
+  /// Adds the sender's allowances after a plain payment.
+  mutating func mix(_ allowances: Allowances) {
+    mix(atMost: Allowances.byteCountMax) { allowances.write(to: &$0) }
   }
 
   /// Adds the hash of what `write` writes.

@@ -22,7 +22,7 @@ struct StoredTerms: BitwiseCopyable {
   private let metadataSequence: EventSequence
   let status: AccountStatus
   private let flags: Flags
-  /// Whether the table has an ``Allowance`` for the account.
+  /// Whether the table has ``Allowances`` for the account.
   let hasAllowance: Bool
   /// Whether a limit needs its upper half.
   let isWide: Bool

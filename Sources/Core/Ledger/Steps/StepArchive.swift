@@ -31,6 +31,9 @@ package struct StepArchive: Sendable {
     }
   }
 
+  /// Returns what an open hold has added to spending limits.
+  func shares(of hold: StepID) -> HoldShares? { memory.shares[hold] }
+
   private func segment(of sequence: EventSequence) -> SealedResults? {
     let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
     return count < sealed.count ? sealed[count] : nil

@@ -61,6 +61,8 @@ struct StepTable: Sendable {
   private var evictedSegment: UInt32 = 0
   /// The number of the steps with an ``EntryStep`` that moved money.
   var movementCount: UInt64 = 0
+  /// What open holds have added to spending limits.
+  var shares = ShareTable()
 
   /// The temporary file for the older chunks in an audit report, or nil on a node.
   var spill: StepSpill?
@@ -91,6 +93,7 @@ struct StepTable: Sendable {
     var image = StepTable()
     (image.chunks, image.count, image.movementCount) = (chunks, count, movementCount)
     image.spill = spill
+    image.shares = shares
     return image
   }
 

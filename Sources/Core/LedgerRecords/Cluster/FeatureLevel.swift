@@ -67,6 +67,9 @@ public enum FeatureLevel {
   package static let openRole: Int64 = 8
   /// The level that adds the total of a group, and ``RestAmount``.
   package static let sharedTotals: Int64 = 9
+  /// The level that adds lists of spending limits, the period `year`, `restore_released`, and the
+  /// shares of holds in snapshots and claims.
+  package static let severalLimits: Int64 = 9
   /// The level that adds ``Rejection/hints`` to results and snapshots.
   package static let rejectionHints: Int64 = 9
 

@@ -4,16 +4,15 @@ package import PlainText
 /// Changes the limits, the status or the metadata of an account. What is nil stays as it is.
 ///
 /// The record contains: currency, name; then floor, ceiling, status (u8), metadata and expected
-/// version (varint), each after a u8 that is 1 if it is present. Bit 1 of the last such u8 is set
-/// if the spending limit follows at the end, as u8 0, or 1 and a ``SpendingLimit``.
+/// version (varint), each after a u8 that is 1 if it is present. The last such u8 also has the flag
+/// of a ``SpendingChange``, which follows at the end.
 package struct ChangeAccount {
   package var account: AccountKey
   /// The account's new lower limit.
   package var floor: AccountFloor?
   /// The account's new upper limit, in minor units; `.some(nil)` removes the limit.
   package var ceiling: Int128??
-  /// The new spending limit; `.some(nil)` removes the limit.
-  package var spendingLimit: SpendingLimit??
+  package var spending: SpendingChange?
   /// The account's new status.
   package var status: AccountStatus?
   /// The account's new metadata, which replaces all of the old.
@@ -31,9 +30,8 @@ extension ChangeAccount: EntrylessOperation {
   package static var name: String { "change_account" }
   package static let fieldNames = [
     "account", "currency", "floor", "ceiling", "state", "metadata", "expected_version",
-    SpendingLimit.fieldName,
+    SpendingLimit.fieldName, SpendingChange.listField,
   ]
-  package var setsSpendingLimit: Bool { spendingLimit != nil }
   package var accounts: [AccountKey] { [account] }
   package var limits: [Int128] { [floor?.minorUnits, ceiling ?? nil].compactMap(\.self) }
   package var rights: [OperationRight] {
@@ -44,9 +42,7 @@ extension ChangeAccount: EntrylessOperation {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency)
     if fields["ceiling"] != nil { ceiling = .some(try fields.limit("ceiling", account.currency)) }
-    if fields[SpendingLimit.fieldName] != nil {
-      spendingLimit = .some(try SpendingLimit(fields, in: account.currency))
-    }
+    spending = try SpendingChange(fields, in: account.currency, ignoresEmpty: false)
     status = try fields.choice("state", of: AccountStatus.allCases, \.name)
     metadata = try fields.metadata()
     expectedVersion = try fields.integer("expected_version", in: 0 ... .max)
@@ -58,11 +54,9 @@ extension ChangeAccount: EntrylessOperation {
     if try reader.isPresent(in: bytes) { ceiling = .some(try reader.ceiling(in: bytes)) }
     if try reader.isPresent(in: bytes) { status = try reader.status(in: bytes) }
     if try reader.isPresent(in: bytes) { metadata = try Metadata(from: &reader, in: bytes) }
-    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    let flags: UInt8 = try reader.choice(upTo: 1 | SpendingChange.flags, in: bytes)
     if flags & 1 != 0 { expectedVersion = try reader.varint(in: bytes) }
-    guard flags & 2 != 0 else { return }
-    let hasLimit: Bool = try reader.isPresent(in: bytes)
-    spendingLimit = .some(hasLimit ? try SpendingLimit(from: &reader, in: bytes) : nil)
+    spending = try SpendingChange(flags: flags, mayRemove: true, from: &reader, in: bytes)
   }
 
   package func encode(into writer: inout ByteWriter) {
@@ -71,17 +65,15 @@ extension ChangeAccount: EntrylessOperation {
     writer.optional(ceiling) { $0.ceiling($1) }
     writer.optional(status) { $0.integer($1.rawValue) }
     writer.optional(metadata) { $1.encode(into: &$0) }
-    writer.integer(UInt8(expectedVersion == nil ? 0 : 1) | (setsSpendingLimit ? 2 : 0))
+    writer.integer(UInt8(expectedVersion == nil ? 0 : 1) | (spending?.flag ?? 0))
     if let expectedVersion { writer.varint(expectedVersion) }
-    if let spendingLimit { writer.optional(spendingLimit) { $1.encode(into: &$0) } }
+    spending?.encode(mayRemove: true, into: &writer)
   }
 
   package var text: String {
     var words = ["change \(ReportText.safe(account.name)) in \(account.currency.code)"]
     words += AccountTerms.words(floor: floor, ceiling: ceiling, account.currency)
-    if let spendingLimit {
-      words.append(spendingLimit?.text(in: account.currency) ?? "no spending limit")
-    }
+    words += spending?.words(in: account.currency) ?? []
     if let status { words.append(status.name) }
     if metadata != nil { words.append("new metadata") }
     return words.joined(separator: ", ")
@@ -92,9 +84,7 @@ extension ChangeAccount: EntrylessOperation {
     if let floor { json.member(floor: floor, account.currency, as: shown.amounts) }
     if let ceiling { json.member(ceiling: ceiling, account.currency, as: shown.amounts) }
     json.member("state", status?.name)
-    if let spendingLimit {
-      json.member(spendingLimit: spendingLimit, account.currency, as: shown.amounts)
-    }
+    spending?.write(to: &json, account.currency, as: shown.amounts)
     metadata?.write(to: &json)
     json.member("expected_version", expectedVersion)
   }
@@ -108,7 +98,10 @@ extension ChangeAccount: EntrylessOperation {
     var blocked: ChangeAccount = frozen
     blocked.status = .receiveOnly
     var (limited, freed): (ChangeAccount, ChangeAccount) = (full, frozen)
-    (limited.spendingLimit, freed.spendingLimit) = (SpendingLimit(0, per: .month), .some(nil))
-    return [frozen, full, blocked, limited, freed]
+    limited.spending = .one(SpendingLimit(0, per: .month))
+    freed.spending = .one(nil)
+    var emptied: ChangeAccount = frozen
+    emptied.spending = .all([])
+    return [frozen, full, blocked, limited, freed, emptied]
   }
 }

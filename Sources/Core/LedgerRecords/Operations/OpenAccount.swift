@@ -3,8 +3,8 @@ package import PlainText
 
 /// Opens an account with its limits.
 ///
-/// The record contains: currency, name, floor, ceiling, metadata. Bit 1 of the ceiling's first byte
-/// is set if a ``SpendingLimit`` follows the ceiling.
+/// The record contains: currency, name, floor, ceiling, metadata. The ceiling's first byte also has
+/// the flag of a ``SpendingChange``, which follows the ceiling.
 package struct OpenAccount {
   /// The new account.
   package var account: AccountKey
@@ -12,7 +12,8 @@ package struct OpenAccount {
   package var floor = AccountFloor.byRule
   /// The account's upper limit, in minor units.
   package var ceiling: Int128?
-  package var spendingLimit: SpendingLimit?
+  /// Invariant: it states at least one limit.
+  package var spending: SpendingChange?
   /// The client's metadata, which is nil rather than empty.
   package var metadata: Metadata?
 
@@ -26,10 +27,10 @@ extension OpenAccount: EntrylessOperation {
   package static var name: String { "open_account" }
   package static let fieldNames = [
     "account", "currency", "floor", "ceiling", "metadata", SpendingLimit.fieldName,
+    SpendingChange.listField,
   ]
   package var accounts: [AccountKey] { [account] }
   package var limits: [Int128] { [floor.minorUnits, ceiling].compactMap(\.self) }
-  package var setsSpendingLimit: Bool { spendingLimit != nil }
   package var rights: [OperationRight] {
     // An account that cannot go below zero cannot create money.
     let isFunded: Bool = floor.minorUnits ?? -1 >= 0
@@ -42,16 +43,16 @@ extension OpenAccount: EntrylessOperation {
     account = try fields.account(rules: rules)
     floor = try fields.floor(account.currency) ?? .byRule
     ceiling = try fields.limit("ceiling", account.currency)
-    spendingLimit = try SpendingLimit(fields, in: account.currency)
+    spending = try SpendingChange(fields, in: account.currency, ignoresEmpty: true)
     metadata = try fields.givenMetadata()
   }
 
   package init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError) {
     account = try reader.account(in: bytes)
     floor = try reader.floor(in: bytes)
-    let flags: UInt8 = try reader.choice(upTo: 3, in: bytes)
+    let flags: UInt8 = try reader.choice(upTo: 1 | SpendingChange.flags, in: bytes)
     if flags & 1 != 0 { ceiling = try reader.limit(in: bytes) }
-    if flags & 2 != 0 { spendingLimit = try SpendingLimit(from: &reader, in: bytes) }
+    spending = try SpendingChange(flags: flags, mayRemove: false, from: &reader, in: bytes)
     let read = try Metadata(from: &reader, in: bytes)
     metadata = read.isEmpty ? nil : read
   }
@@ -61,17 +62,15 @@ extension OpenAccount: EntrylessOperation {
     writer.floor(floor)
     let flagsOffset: Int = writer.count
     writer.ceiling(ceiling)
-    if let spendingLimit {
-      writer.bytes[flagsOffset] |= 2
-      spendingLimit.encode(into: &writer)
-    }
+    writer.bytes[flagsOffset] |= spending?.flag ?? 0
+    spending?.encode(mayRemove: false, into: &writer)
     (metadata ?? Metadata()).encode(into: &writer)
   }
 
   package var text: String {
     var limits = AccountTerms.words(
       floor: floor == .byRule ? nil : floor, ceiling: ceiling.map { $0 }, account.currency)
-    if let spendingLimit { limits.append(spendingLimit.text(in: account.currency)) }
+    limits += spending?.words(in: account.currency) ?? []
     return (["open \(ReportText.safe(account.name)) in \(account.currency.code)"] + limits)
       .joined(separator: ", ")
   }
@@ -80,9 +79,7 @@ extension OpenAccount: EntrylessOperation {
     json.members(of: account)
     json.member(floor: floor, account.currency, as: shown.amounts)
     json.member(ceiling: ceiling, account.currency, as: shown.amounts)
-    if let spendingLimit {
-      json.member(spendingLimit: spendingLimit, account.currency, as: shown.amounts)
-    }
+    spending?.write(to: &json, account.currency, as: shown.amounts)
     metadata?.write(to: &json)
   }
 
@@ -90,8 +87,14 @@ extension OpenAccount: EntrylessOperation {
     var full = OpenAccount(AccountKey(name: Array("Zoë".utf8), currency: .usd))
     (full.floor, full.ceiling, full.metadata) = (.amount(-5_000), 100_000, Metadata.sample)
     var limited: OpenAccount = full
-    limited.spendingLimit = SpendingLimit(5_000, per: .week)
-    return [OpenAccount(AccountKey(name: Array("alice".utf8), currency: .usd)), full, limited]
+    limited.spending = .one(SpendingLimit(5_000, per: .week))
+    var card: OpenAccount = full
+    card.spending = .all([
+      SpendingLimit(1, per: .day), SpendingLimit(9, per: .year, restoresReleased: true),
+    ])
+    return [
+      OpenAccount(AccountKey(name: Array("alice".utf8), currency: .usd)), full, limited, card,
+    ]
   }
 }
 

@@ -56,8 +56,8 @@ package protocol OperationContent: Hashable, Sendable {
   var rest: RestAmount? { get }
   /// The total that the legs of a group share.
   var total: DecimalAmount? { get }
-  /// Whether the operation sets or removes a spending limit.
-  var setsSpendingLimit: Bool { get }
+  /// What the operation says about an account's spending limits.
+  var spending: SpendingChange? { get }
   /// The operation, if it is an annotation.
   var annotation: Annotation? { get }
   /// The operation, if it closes days.
@@ -93,7 +93,7 @@ extension OperationContent {
   package var amount: DecimalAmount? { nil }
   package var rest: RestAmount? { nil }
   package var total: DecimalAmount? { nil }
-  package var setsSpendingLimit: Bool { false }
+  package var spending: SpendingChange? { nil }
   package var annotation: Annotation? { nil }
   package var closing: ClosePeriod? { nil }
   package var definedCurrency: Currency? { nil }

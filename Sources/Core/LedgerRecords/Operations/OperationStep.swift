@@ -30,6 +30,7 @@ import Bytes
   /// client read them.
   private var isCheckedClosing = false
   private var setsSpendingLimit: Bool = false
+  private var setsSeveralLimits: Bool = false
   /// The position in its group, or nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
@@ -64,7 +65,8 @@ import Bytes
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
     isCheckedClosing = decoded.closing?.unchangedSince != nil
-    setsSpendingLimit = decoded.setsSpendingLimit
+    setsSpendingLimit = decoded.spending != nil
+    setsSeveralLimits = decoded.spending?.isOfSeveralLimits == true
     blocksSpending = decoded.status == .receiveOnly
     currency = decoded.definedCurrency ?? currency
     guard !decoded.accounts.isEmpty else { return }
@@ -74,6 +76,7 @@ import Bytes
   /// The lowest level of the log at which the step may be logged, whatever its record's kind is.
   var featureLevel: Int64 {
     if rest != nil { return FeatureLevel.sharedTotals }
+    if setsSeveralLimits { return FeatureLevel.severalLimits }
     if setsSpendingLimit { return FeatureLevel.spendingLimits }
     if action == .hold || action == .adjustHold, isForced || !content.isEmpty {
       return FeatureLevel.cardAdvices

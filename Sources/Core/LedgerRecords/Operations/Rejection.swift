@@ -33,6 +33,17 @@ package struct RejectionHints: OptionSet, Hashable, Sendable, BitwiseCopyable {
 
   /// A refund with an amount has named a group, but none of its legs.
   package static var groupWithoutLeg: RejectionHints { RejectionHints(rawValue: 1) }
+
+  /// The spending limit of this period would be exceeded.
+  package static func exceeding(_ period: SpendingPeriod) -> RejectionHints {
+    RejectionHints(rawValue: 1 << period.rawValue)
+  }
+
+  /// The periods of the exceeded limits, like ` per day and per month`.
+  fileprivate var periodsText: String {
+    SpendingPeriod.allCases.filter { contains(.exceeding($0)) }.map { " per " + $0.name }
+      .joined(separator: " and")
+  }
 }
 
 /// Why the ledger does not apply an operation.
@@ -227,7 +238,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .periodNotOver: ("through", "that day may not have ended yet")
     case .zoneDiffers: (nil, "the rule books.zone has just changed")
     case .periodChanged: ("unchanged_since", "the figures may have changed")
-    case .aboveSpendingLimit: ("amount", "the sender\(name) would exceed its spending limit")
+    case .aboveSpendingLimit:
+      ("amount", "the sender\(name) would exceed its spending limit" + hints.periodsText)
     case .amountChanged: ("expected_amount", "the hold has a different total")
     case .operationUnknown:
       ("operation", "no applied operation that moves or reserves money has this id")

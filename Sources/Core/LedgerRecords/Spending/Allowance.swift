@@ -14,10 +14,13 @@ package struct Allowance: Hashable, Sendable, BitwiseCopyable {
   private var resetDayNumber: UInt32
   /// The last era of hybrid time that the allowance has caught up with.
   private var era: UInt32
+  /// The step at which ``spent`` last began at 0. It is zero if that was below feature level 9.
+  package internal(set) var since = StepID(rawValue: 0)
 
   /// Creates an unused allowance for the period that contains `today`.
-  package init(_ limit: SpendingLimit, today: Day, eras: EraStarts) {
+  package init(_ limit: SpendingLimit, today: Day, eras: EraStarts, at step: StepID? = nil) {
     (self.limit, era) = (limit, eras.current)
+    since = step ?? since
     resetDayNumber = UInt32(limit.period.nextStart(after: today).number)
   }
 
@@ -41,12 +44,13 @@ package struct Allowance: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Begins a new period if the stored one has ended. An earlier day changes nothing.
-  package mutating func advance(to today: Day) {
+  package mutating func advance(to today: Day, at step: StepID? = nil) {
     guard today >= resets else { return }
+    since = step ?? since
     (spent, resetDayNumber) = (0, UInt32(limit.period.nextStart(after: today).number))
   }
 
-  /// HAZARD: the ledger's digest covers these bytes, so they must never change.
+  /// Writes all but ``since``. HAZARD: the ledger's digest covers these bytes, so they must never change.
   package func write(to output: inout ByteOutput) {
     limit.write(to: &output)
     output.varint128(spent)

@@ -114,6 +114,7 @@ struct Workload {
       if variant == 5 || variant == 6 {
         request.content = RandomOperations.sharing(draft, after: earlier, using: &own)
       }
+      if variant == 7 { request.content = RandomOperations.limiting(draft, using: &own) }
       if variant > 10 {
         request = RandomOperations.dated(request, today: Self.today, zones: Self.zones, using: &own)
       }

@@ -88,6 +88,7 @@ export const outcomeCodes = [
  * @property {number} entry_count
  * @property {Metadata} metadata
  * @property {SpendingLimit | null} [spending_limit]
+ * @property {SpendingLimit[]} [spending_limits]
  */
 
 /**
@@ -139,4 +140,5 @@ export const outcomeCodes = [
  * @property {string} per
  * @property {Decimal} [spent]
  * @property {string} [resets]
+ * @property {boolean} [restore_released]
  */

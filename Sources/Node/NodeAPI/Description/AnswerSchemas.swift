@@ -69,7 +69,7 @@ extension APISchema {
       "spending_limit?": named("SpendingLimit").orNull,
       "total?": money.described("The total of a group; absent unless the client sees every leg"),
       "rest?": boolean("Whether the leg asked for the rest of its group's total"),
-      "amount_max?": money,
+      "amount_max?": money, "spending_limits?": array(named("SpendingLimit")),
     ])
 
   private static let brief: APISchema = object(
@@ -87,6 +87,7 @@ extension APISchema {
       "amount": money, "per": word("", SpendingPeriod.allCases.map(\.name)),
       "spent?": money.described("What counts against the limit in the current period"),
       "resets?": moment.described("When the next period begins"),
+      "restore_released?": boolean("Whether the limit gives back what a hold releases"),
     ])
 
   private static var ledger: [(String, APISchema)] {
@@ -166,6 +167,7 @@ extension APISchema {
         "ceiling": money.orNull, "state": word("", AccountStatus.allCases.map(\.name)),
         "version": integer(), "entry_count": integer(), "metadata": pairs,
         "spending_limit?": named("SpendingLimit").orNull,
+        "spending_limits?": array(named("SpendingLimit"), "All limits, the shortest period first"),
       ])
     let after = sums.adding(
       "An account after an event",

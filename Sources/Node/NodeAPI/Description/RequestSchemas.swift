@@ -31,8 +31,11 @@ extension APISchema {
     string(), "Metadata of at most \(Metadata.byteCountMax) bytes in total. It can never be erased"
   ).with("maxProperties", Metadata.pairCountMax)
   private static let spendingLimit: APISchema = object(
-    "The most that the account may spend in each period. Null removes the limit",
-    ["amount": unsigned, "per": choice("A period in UTC", SpendingPeriod.allCases.map(\.name))]
+    "The most that the account may spend in each period",
+    [
+      "amount": unsigned, "per": choice("A period in UTC", SpendingPeriod.allCases.map(\.name)),
+      "restore_released?": boolean("Whether the limit gives back what a hold releases").orNull,
+    ]
   ).closed
 
   private static func isRequired(_ name: String, in type: any OperationContent.Type) -> Bool {
@@ -99,7 +102,12 @@ extension APISchema {
         integer("Reject the operation if the account has another version").with("minimum", 0).with(
           "maximum", UInt64.max)
       case "metadata": type.kind == .annotate ? metadata.with("minProperties", 1) : metadata
-      case "spending_limit": spendingLimit
+      case "spending_limit":
+        spendingLimit.described(
+          "Replaces the limit with the shortest period. Null removes all limits")
+      case SpendingChange.listField:
+        array(spendingLimit, "Replaces all limits, with at most one for each period")
+          .with("maxItems", SpendingPeriod.allCases.count)
       case "expected_amount":
         unsigned.described("Reject the operation if the hold has a different total")
       case "reference": reference

@@ -210,12 +210,18 @@ extension JSONWriter {
     member("version", state.terms.version)
     member("entry_count", state.sums.entryCount)
     metadata.write(to: &self)
-    member(spendingLimit: state.allowance?.limit, key.currency, as: .text) { json in
-      guard var allowance = state.allowance else { return }
-      allowance.advance(to: Day(at: now()))
-      json.member("spent", allowance.spent, key.currency)
-      json.member("resets", TimeText.text(nanoseconds: allowance.resets.start, decimals: 6))
+    var allowances: Allowances? = state.allowances
+    allowances?.update { $0.advance(to: Day(at: now())) }
+    func write(_ json: inout JSONWriter, _ allowance: Allowance) {
+      json.object {
+        $0.members(of: allowance.limit, key.currency, as: .text)
+        $0.member("spent", allowance.spent, key.currency)
+        $0.member("resets", TimeText.text(nanoseconds: allowance.resets.start, decimals: 6))
+      }
     }
+    self.key("spending_limit")
+    optional(allowances?.all.first, write)
+    member("spending_limits", list: allowances?.all ?? [], write)
     endObject()
   }
 }
