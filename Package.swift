@@ -181,7 +181,7 @@ let commands: [Target] = [
     "CommandKit",
     [
       "HybridTime", "PlainText", "SegmentLog", "LedgerRecords", "HostFiles", "Books", "Reports",
-      "Audit", "SyncpayClient", "TerminalKit", arguments, subprocess, systemPackage,
+      "Audit", "PaymentFiles", "SyncpayClient", "TerminalKit", arguments, subprocess, systemPackage,
     ]),
   library(
     "ClusterKit",

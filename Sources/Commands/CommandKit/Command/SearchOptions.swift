@@ -34,6 +34,8 @@ package struct SearchOptions: ParsableArguments {
   @Option(help: "Only operations with a leg of this amount. It needs --currency.")
   private var amount: String?
 
+  @OptionGroup private var amounts: AmountOptions
+
   @Option(help: "Only these types, separated by commas.")
   private var type: String?
 
@@ -67,14 +69,17 @@ package struct SearchOptions: ParsableArguments {
 
   package init() {}
 
-  package func validate() throws { _ = try filter() }
+  package func validate() throws {
+    try amounts.check(amount, in: currency)
+    _ = try filter()
+  }
 
   /// Returns the parameters of `GET /v1/operations` that are given.
   package func query() throws -> [(String, String?)] {
     let named: [(String, String?)] = [
       ("reference", reference), ("original", original), ("account", account),
       ("currency", currency), ("force", force ? "true" : nil), ("prefix", prefix),
-      ("amount", amount),
+      ("amount", try amounts.digits(of: amount, in: currency)),
       ("type", type), ("status", status), ("from", from), ("to", end.text), ("includes", includes),
       ("value_date_from", valueDateFrom?.description),
       ("value_date_through", valueDateThrough?.description),
@@ -123,7 +128,9 @@ package struct SearchOptions: ParsableArguments {
     if let prefix, !filter.require(prefix: Array(prefix.utf8)) {
       throw ValidationError("--prefix must end in /, as in wallets/.")
     }
-    if let amount, !filter.require(amount: amount, in: currency ?? "") {
+    if let amount = try amounts.digits(of: amount, in: currency),
+      !filter.require(amount: amount, in: currency ?? "")
+    {
       throw ValidationError("--amount must be an amount such as 19.99, and needs --currency.")
     }
     if let type, !filter.require(types: type) {

@@ -1,5 +1,6 @@
 import SyncpayClient
 import ArgumentParser
+import CommandKit
 import TerminalKit
 import PlainText
 

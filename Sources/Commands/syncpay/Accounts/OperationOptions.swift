@@ -1,6 +1,7 @@
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
+import CommandKit
 import LedgerRecords
 import PaymentFiles
 import PlainText
@@ -34,12 +35,6 @@ struct OperationOptions: ParsableArguments {
     let body = try await typed.checked(JSONDocument(present: fields), original: original)
     try await nodes.operate(method, path, body, id: id ?? stated, isDry: dryRun)
   }
-}
-
-/// The option of every command that takes an amount.
-struct AmountOptions: ParsableArguments {
-  @Option(help: "The decimal mark of amounts, if one like 1.250 is ambiguous.")
-  var decimalMark: DecimalMark?
 }
 
 extension NodeOptions {

@@ -1,6 +1,7 @@
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
+import CommandKit
 import LedgerRecords
 import PaymentFiles
 import PlainText

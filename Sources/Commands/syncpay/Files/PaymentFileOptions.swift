@@ -35,7 +35,7 @@ struct PaymentFileOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Leave out the rows that have another value in this column: state=posted. Repeatable.",
+      "Omit the rows that have another value in this column: state=posted. Repeatable.",
       valueName: "column=value"))
   var only: [String] = []
 
@@ -130,12 +130,5 @@ struct PaymentFileOptions: ParsableArguments {
       throw ValidationError("--only '\(text)' must be COLUMN=VALUE, like state=posted.")
     }
     return (String(parts[0]), String(parts[1]))
-  }
-}
-
-extension DecimalMark: ExpressibleByArgument {
-  /// Parses a decimal mark from its name or from the character itself.
-  package init?(argument: String) {
-    self.init(rawValue: [".": "point", "dot": "point", ",": "comma"][argument] ?? argument)
   }
 }

@@ -1,5 +1,6 @@
 import TerminalKit
 import ArgumentParser
+import CommandKit
 import LedgerRecords
 import PaymentFiles
 
