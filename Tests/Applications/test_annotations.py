@@ -128,3 +128,19 @@ def test_the_role_must_cover_every_sender(guarded):
     assert (search(fees, "metadata.case=8"), search(fees, "metadata.case=7")) == (["sale", "n"], [])
     assert fees.get("/v1/receipts/n").json()["code"] == "members_hidden"
     assert node.client("other", "read:events=x").get("/v1/operations/n").status_code == 404
+
+
+def test_annotations_return_as_soon_as_the_index_can_be_written(start):
+    cluster = start(1)
+    note = {"type": "annotate", "operation": "paid", "metadata": {"case": "7"}}
+    operate(cluster.http(), [payment("a", "b", transaction_id="paid"), note])
+    cluster.kill(0)
+    index = cluster.files("index")[0].parent
+    shutil.rmtree(index)
+    index.touch()
+    cluster.start(0)
+    eventually(lambda: "indexing has stalled" in cluster.said())
+    eventually(lambda: "annotations_unavailable" in cluster.ask("/v1/operations/paid").json())
+    index.unlink()
+    # An index that nobody reads commits only after 30 seconds.
+    eventually(lambda: "annotations" in cluster.ask("/v1/operations/paid").json(), seconds=25)

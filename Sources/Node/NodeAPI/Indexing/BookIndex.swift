@@ -184,7 +184,8 @@ package final class BookIndex: Sendable {
       let (reached, now) = (store.state.sequence, progress.withLock { $0 })
       guard !now.isDamaged else { throw StoreDamage() }
       try store.checkFiles()
-      let isWanted = committed < now.wanted && now.wanted <= reached
+      // Only a commit shows that a stalled index works again, and look-ups do not ask for one.
+      let isWanted = committed < now.wanted && now.wanted <= reached || now.failure != nil
       if hasChanges, isWanted || store.isCommitDue || .now > commitTime + Self.commitInterval {
         try await writers.runBelowPayments { try store.commit() }
         (written, commitTime, hasChanges) = (reached, .now, false)
