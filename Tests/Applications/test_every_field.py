@@ -12,12 +12,14 @@ import re
 import sqlite3
 from datetime import date, datetime
 from decimal import Decimal
+from pathlib import Path
 
 import pytest
 import syncpay
 from conftest import BIN, ROOT, Cluster, eventually, operate, run, swift_program
 from test_released import client_names
 
+SWIFT_SOURCES = "Sources/Client/SyncpayClient/*.swift"
 DAY = "2024-03-05"
 TEXTS = {"reference": "text", "metadata": {"end_to_end_id": "e", "payment_information_id": "p"}}
 DATED = TEXTS | {"value_date": DAY}
@@ -31,8 +33,14 @@ HOLD = {"type": "hold", "amount": "9.00", "balancing": "sender", "timeout_second
 HOLD |= TRANSFER | TEXTS
 PAYMENT = {"type": "payment", "amount": "3.00"} | TRANSFER | TEXTS
 CHECK = {"type": "check", "entry_count": 1} | ANN | LIMITS
+SEVERAL = {"spending_limits": [{"amount": "800.00", "per": "week", "restore_released": True}]}
+SEVERAL["spending_limits"] += [{"amount": "990.00", "per": "year"}]
+REST = {"amount": "rest", "amount_max": "1.00"}
+SHARING = [PAYMENT | REST, HOLD | REST, {"type": "capture", "hold": "hold", "final": False} | REST]
+SHARING += [{"type": "refund", "payment": "balancing"} | REST]
 OPERATIONS = {
     "open": {"type": "open_account"} | TERMS,
+    "card": {"type": "open_account", "account": "card", "currency": "EUR"} | SEVERAL,
     "change": {"type": "change_account", "state": "open", "expected_version": 1} | TERMS,
     "define": {"type": "define_currency", "currency": "PTS", "decimals": 1},
     "pay": PAYMENT | {"sender": "bank", "receiver": "ann", "amount": "90.00", "force": True}
@@ -49,6 +57,8 @@ OPERATIONS = {
     "void": {"type": "void", "hold": "group", "member": 2} | TEXTS,
     "refund": {"type": "refund", "payment": "group", "member": 3, "amount": "1.00", "force": True}
     | DATED,
+    "share": {"type": "group", "total": "4.00", "operations": SHARING},
+    "limits": {"type": "change_account"} | ANN | SEVERAL,
     "close": {"type": "close_period", "through": "2020-01-31", "unchanged_since": 0},
 }  # fmt: skip
 
@@ -95,9 +105,10 @@ def request_fields(schemas):
     """The fields of each type of operation."""
     found = {}
     for name, schema in schemas.items():
-        if re.fullmatch(r"\w+Item|CheckMember", name) and "properties" in schema:
+        if re.fullmatch(r"\w+(Item|Member)", name) and "type" in schema.get("properties", {}):
             [type] = schema["properties"]["type"]["enum"]
-            found[type] = set(schema["properties"]) - {"type", "transaction_id"}
+            names = set(schema["properties"]) - {"type", "transaction_id"}
+            found[type] = found.get(type, set()) | names
     return found
 
 
@@ -112,8 +123,12 @@ def plain(value):
     """A value of any output as text. Times differ in their precision, so only presence counts."""
     if value in (None, "") or value is False:
         return None
+    if isinstance(value, list | tuple):
+        return [plain(one) for one in value]
     if isinstance(value, syncpay.SpendingLimit):
-        value = {"amount": str(value.amount), "per": value.per}
+        value = vars(value)
+    if isinstance(value, dict) and "per" in value:
+        return [plain(value.get(name)) for name in ("amount", "per", "restore_released")]
     text = str(value).lower()
     if re.match(r"\d{4}-\d\d-\d\d[t ]\d|\d{19}$", text):
         return "time"
@@ -153,12 +168,14 @@ def compare(rows, entries, left_out, name):
 
 
 def test_the_operations_use_every_field_and_every_read_repeats_it(cluster, schemas):
-    sent = [*OPERATIONS.values(), CHECK]
+    sent = [*OPERATIONS.values(), CHECK, *SHARING]
     for type, names in request_fields(schemas).items():
         assert names == {name for one in sent if one["type"] == type for name in one} - {"type"}
 
     def repeats(asked, given):
         legs = zip(asked.get("operations", []), given.get("operations", []), strict=True)
+        if asked.get("amount") == "rest":
+            asked = asked | {"amount": "1.00", "rest": True}
         same = all(given.get(k) == v for k, v in asked.items() if k != "operations")
         return same and all(repeats(*pair) for pair in legs)
 
@@ -232,13 +249,69 @@ def test_every_output_has_every_field_of_an_entry(cluster, entries, database, re
     database.execute("ALTER TABLE syncpay.entries ALTER force TYPE text")
     assert "was not created by the relay" in relay.once(node, "--to", database.url)
 
+    check("parquet", "parquet", parquet_rows(cluster, "entries", tmp_path))
+
+
+def parquet_rows(cluster, table, directory):
     script = f"""if True:
         import json, pyarrow.parquet
         from syncpay.audit.parquet import export
-        export("{backup}", "out", "{BIN}/syncpay-audit", [])
-        print(json.dumps(pyarrow.parquet.read_table("out/entries").to_pylist(), default=str))"""
-    rows = json.loads(run(ROOT / ".build/segments/bin/python", "-c", script, cwd=tmp_path))
-    check("parquet", "parquet", rows)
+        export("{cluster.directory / "backup"}", "out", "{BIN}/syncpay-audit", [])
+        print(json.dumps(pyarrow.parquet.read_table("out/{table}").to_pylist(), default=str))"""
+    return json.loads(run(ROOT / ".build/segments/bin/python", "-c", script, cwd=directory))
+
+
+def test_every_output_has_every_field_of_an_account(cluster, schemas, tmp_path):
+    account = cluster.ask("/v1/accounts/ann?currency=EUR").json()
+    assert set(account) == set(schemas["Account"]["properties"])
+    assert all(plain(value) for name, value in account.items() if name != "held_in"), account
+    node = f"--node={cluster.urls[0]}"
+    show = f"{BIN}/syncpay", "accounts", "show", "ann", "--currency=EUR", node
+    listed = run(f"{BIN}/syncpay", "accounts", "list", "--account=ann", node, "--format=json")
+    with syncpay.Client(cluster.urls) as client:
+        read = client.account("ann", "EUR")
+    rows = parquet_rows(cluster, "accounts", tmp_path)
+    row = max((one for one in rows if one["account"] == "ann"), key=lambda one: one["sequence"])
+    row["spending_limits"] = json.loads(row["spending_limits"])
+    first = {"amount": row["spending_limit"], "per": row["spending_period"]}
+    outputs = {
+        "list": cluster.ask("/v1/accounts?account=ann").json()["accounts"][0],
+        "accounts show": json.loads(run(*show, "--format=json")),
+        "accounts list": json.loads(listed),
+        "python": {name: getattr(read, name) for name in account},
+        "parquet": row
+        | {"entry_count": row["entries"], "spending_limit": first | {"restore_released": True}},
+    }
+    # A segment has only the metadata that it has set itself.
+    left_out = {"parquet": {"available", "metadata"}}
+    for output, given in outputs.items():
+        for name in account.keys() - left_out.get(output, set()):
+            assert plain(given.get(name)) == plain(account[name]), f"{output}: {name}"
+    shown = run(*show)
+    assert all(name in shown for name in account.keys() - {"account", "spending_limit"}), shown
+    for fields in (
+        {name.removeprefix("Account.") for name in client_names("typescript")},
+        set(re.findall(r'json:"(\w+)', "".join(map(Path.read_text, ROOT.glob("tools/go/*.go"))))),
+        set(re.findall(r'"(\w+)"', "".join(map(Path.read_text, ROOT.glob(SWIFT_SOURCES))))),
+    ):
+        assert set(account) <= fields
+
+
+def test_every_output_of_an_operation_has_its_annotations(cluster):
+    node, backup = f"--node={cluster.urls[0]}", cluster.directory / "backup"
+    for said in (
+        cluster.ask("/v1/operations/hold").text,
+        cluster.ask("/v1/operations?type=hold").text,
+        *(
+            run(f"{BIN}/syncpay", *words, node, "--format=json")
+            for words in (["show", "hold"], ["find", "--type=hold"])
+        ),
+        run(f"{BIN}/syncpay", "show", "hold", node),
+        run(f"{BIN}/syncpay-audit", "explain", backup, "--id=hold"),
+    ):
+        assert re.search(r"case\W+7", said), said
+    with syncpay.Client(cluster.urls) as client:
+        assert client.operation("hold").annotations == {"case": "7"}
 
 
 def test_the_python_client_has_every_field(cluster, schemas, entries):

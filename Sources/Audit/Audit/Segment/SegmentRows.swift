@@ -44,6 +44,8 @@ package enum SegmentTable: String, CaseIterable, Sendable {
         [("time", .time), ("state", .text), ("entries", .integer)],
         columns("opening_balance balance held_in held_out floor ceiling", .decimal), Self.chained,
         exact("opening_balance balance held_in held_out floor ceiling"),
+        columns("received sent spending_limit", .decimal), exact("received sent spending_limit"),
+        columns("spending_period spending_limits", .text), [("version", .integer)],
       ]
     case .steps: parts = [[("sequence", .integer)], Self.chained]
     case .ids: parts = [IDRow.columns.map { ($0, .integer) }]
@@ -119,6 +121,19 @@ extension ArrowTable {
     for amount in amounts { money(amount, key.currency) }
     add(fact)
     for amount in amounts { decimal(amount) }
+    let limits: [SpendingLimit] = closing?.allowances?.all.map(\.limit) ?? []
+    let further: [Int128?] = [closing?.sums.received, closing?.sums.sent, limits.first?.minorUnits]
+    for amount in further { money(amount, key.currency) }
+    for amount in further { decimal(amount) }
+    text(limits.first?.period.name)
+    var json = JSONWriter(capacity: 0)
+    if !limits.isEmpty {
+      json.beginArray()
+      for limit in limits { json.object { $0.members(of: limit, key.currency, as: .text) } }
+      json.endArray()
+    }
+    bytes(limits.isEmpty ? nil : json.bytes)
+    number(closing.map { UInt64($0.terms.version) })
   }
 }
 
