@@ -54,7 +54,7 @@ def test_every_route_is_limited_until_the_next_period(start, tmp_path):
 
 def test_an_invalid_limit_is_refused(start):
     http = start(1).http()
-    invalid = ["50", {}, [LIMIT], {"amount": "5"}, LIMIT | {"per": "year"}, LIMIT | {"spent": "0"}]
+    invalid = ["50", {}, [LIMIT], {"amount": "5"}, LIMIT | {"per": "hour"}, LIMIT | {"spent": "0"}]
     invalid += [LIMIT | {"amount": amount} for amount in ("-1", "all", None, True)]
     found = codes(http, *(opening("a", spending_limit=one) for one in invalid))
     assert set(found) == {"spending_limit_invalid"}

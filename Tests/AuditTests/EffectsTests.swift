@@ -176,6 +176,24 @@ private func pay(_ sender: String, _ receiver: String, _ amount: Int) throws -> 
     #expect(effects.plots.count == 2)
   }
 
+  @Test(arguments: [false, true])
+  func `a wrong clock can change which source pays a shared total`(hasCash: Bool) throws {
+    var script = Script()
+    var credit = try pay("promo", "shop", 1).asking(.whole)
+    credit.balancing = .sender
+    var wallet = OpenAccount(credit.sender)
+    wallet.floor = .amount(0)
+    let total = DecimalAmount(minorUnits: 3000, decimals: 2)
+    let cash = try pay("cash", "shop", 1).asking(.whole)
+    try script.send("wallet", at: -9000, wallet)
+    try script.send("gift", at: -8000, node: 2, pay("bank", "promo", 30))
+    try script.send(
+      "order", at: -7900, GroupOperation([credit] + (hasCash ? [cash] : []), total: total))
+    let affected = try #require(script.report("node2=+250ms").effects).operations.affected
+    #expect(affected.map(\.id.text) == ["order"])
+    #expect(affected.first?.reason.contains("do not cover its total") == !hasCash, "\(affected)")
+  }
+
   @Test func `a capture that came before a late expiry stays applied`() throws {
     var script = Script()
     try script.send("h", at: 0, HoldOperation(pay("a", "b", 7), timeoutSeconds: 1))

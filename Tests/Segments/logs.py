@@ -90,6 +90,16 @@ class Trader:
             op("hold", None, sender=f"card/{round // 5}", receiver="x", amount="2", force=True),
             op("annotate", None, operation=earlier("payment"), metadata={"round": str(round)}),
         ]
+        # Later rounds release what these holds have added to their senders' limits.
+        limits = [{"amount": "40", "per": per, "restore_released": True} for per in ("day", "year")]
+        held = op("hold", None, receiver="x", amount="rest", balancing="sender", amount_max="7")
+        legs = [held | {"sender": f"wallet/{number}"} for number in (round, round // 2)]
+        taken = op("capture", None, hold=f"shared-{round // 2}", amount="rest")
+        operations += [
+            op("open_account", None, account=f"wallet/{round}", floor=-99, spending_limits=limits),
+            op("group", f"shared-{round}", total="10", operations=legs),
+            op("group", None, total="8", operations=[taken | {"member": n} for n in (0, 1)]),
+        ]
         self.send(*operations, op("close_period", None, through=day_of(round)))
 
 

@@ -29,7 +29,7 @@ class StoryError(Exception):
 class Customer:
     """One client. `address` draws the host and the port of a node.
 
-    `mints`: it also uses what needs feature levels 6 to 8.
+    `mints`: it also uses what needs feature levels 6 to 9.
     """
 
     def __init__(
@@ -184,6 +184,33 @@ class Customer:
         self.make({"type": "void", "hold": hold})
         self.make(change | {"spending_limit": None})
 
+    def use_sources(self) -> None:
+        """Holds from two sources under two limits, ships a part, cancels the rest, and refunds."""
+        credit, cash = self.wallet, f"{self.name}/cash"
+        limits = [{"amount": 80, "per": per, "restore_released": True} for per in ("day", "year")]
+        top_up = self.make(payment("bank", credit, 30))
+        self.note(top_up, "bank", credit, 30)
+        first = payment(credit, self.shop, 0) | {"amount": "rest", "balancing": "sender"}
+        second = payment(cash, self.shop, 0) | {"amount": "rest"}
+        self.make(shared(31, first), "total_not_reached")
+        self.make({"type": "open_account", "account": cash}, "applied", "account_exists")
+        change = {"type": "change_account", "account": cash, "floor": "unlimited"}
+        self.make(change | {"spending_limits": limits})
+        order = self.make(shared(80, first | {"type": "hold"}, second | {"type": "hold"}))
+        ship = {"type": "capture", "hold": order, "amount": "rest", "final": False}
+        sale = self.make(shared(40, ship | {"member": 0}, ship | {"member": 1}))
+        self.make({"type": "void", "hold": order, "member": 1})
+        # Without the 40 that the void gave back, this would exceed both limits.
+        again = self.make(second | {"type": "hold", "amount": 70})
+        self.make({"type": "void", "hold": again})
+        refund = {"type": "refund", "payment": sale, "amount": "rest"}
+        back = self.make(shared(40, refund | {"member": 1}, refund | {"member": 0}))
+        for source, amount in (credit, 30), (cash, 10):
+            self.note(sale, source, self.shop, amount)
+            self.note(back, self.shop, source, amount)
+        self.note(self.make({"type": "refund", "payment": top_up}), credit, "bank", 30)
+        self.make(change | {"spending_limits": []})
+
     def close_day(self) -> None:
         """Dates a payment and its refund, and closes their day. Only one client may do this."""
         self.day += datetime.timedelta(days=1)
@@ -218,6 +245,7 @@ class Customer:
                     self.mint()
                     self.use_card()
                     self.use_limit()
+                    self.use_sources()
                 if self.closes:
                     self.close_day()
             self.check_totals()
@@ -228,6 +256,11 @@ class Customer:
 def payment(sender: str, receiver: str, amount: int) -> Body:
     """The body of a payment."""
     return {"type": "payment", "sender": sender, "receiver": receiver, "amount": amount}
+
+
+def shared(total: int, *legs: Body) -> Body:
+    """The body of a group whose legs share a total."""
+    return {"type": "group", "total": total, "operations": legs}
 
 
 def differences(customers: list[Customer], rows: list[Body]) -> list[Movement]:

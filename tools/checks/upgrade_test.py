@@ -110,7 +110,9 @@ def a_duplicate_window_is_logged(cluster: Cluster) -> None:
 
 
 def card_operations_are_refused(cluster: Cluster) -> None:
-    """No node logs a card operation, a limit or an annotation that an old member does not know."""
+    """No node logs an operation or a field that an old member does not know."""
+    legs = Path(cluster.directory, "legs.json")
+    legs.write_text('[{"type": "payment", "sender": "a", "receiver": "b", "amount": "rest"}]')
     commands = [
         (7, ["adjust", "absent", "--amount=1"]),
         (7, ["pay", "--from=a", "--to=b", "--amount=1", "--force"]),
@@ -120,6 +122,10 @@ def card_operations_are_refused(cluster: Cluster) -> None:
         (8, ["hold", "--from=a", "--to=b", "--amount=1", "--force"]),
         (8, ["adjust", "absent", "--amount=1", "--expected-amount=0"]),
         (8, ["annotate", "absent", "--metadata=a=b"]),
+        (9, ["accounts", "open", "limited", "--spending-limit=1", "--per=year"]),
+        (9, ["accounts", "set", "absent", "--spending-limits=day=1", "--spending-limits=week=2"]),
+        (9, ["accounts", "set", "absent", "--spending-limit=1", "--per=day", "--restore-released"]),
+        (9, ["group", str(legs), "--total=1"]),
     ]
     for node in cluster.running():
         for words in (words for level, words in commands if cluster.old_level < level):
@@ -135,6 +141,7 @@ def card_operations_are_applied(cluster: Cluster) -> None:
     customer.open()
     customer.use_card()
     customer.use_limit()
+    customer.use_sources()
     customer.check_totals()
 
 
