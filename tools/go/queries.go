@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -58,6 +59,8 @@ type AccountQuery struct {
 	State string
 	// The bounds of the balance are inclusive, and need a Currency.
 	BalanceMin, BalanceMax Amount
+	// Pattern is like "customers/*/promo", where a * stands for one part of a name.
+	Pattern string
 }
 
 // Accounts yields accounts in the order of their names.
@@ -65,7 +68,26 @@ func (c *Client) Accounts(ctx context.Context, q AccountQuery) iter.Seq2[Account
 	return pages[Account](
 		ctx, c, "/v1/accounts", q.Metadata, "prefix", q.Prefix, "currency", q.Currency,
 		"state", q.State, "balance_min", string(q.BalanceMin), "balance_max", string(q.BalanceMax),
+		"pattern", q.Pattern,
 	)
+}
+
+// AccountsNamed reads the accounts with up to 100 names at one moment. It leaves out unknown names.
+// An empty currency means all currencies.
+func (c *Client) AccountsNamed(ctx context.Context, currency string, names ...string) ([]Account, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	query := queryOf(nil, "currency", currency)
+	query["account"] = names
+	var all []Account
+	for account, err := range pagesOf[Account](ctx, c, "/v1/accounts", query) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, account)
+	}
+	return all, nil
 }
 
 // EntryQuery chooses entries. What is zero does not count.
@@ -126,6 +148,8 @@ func (c *Client) Movements(ctx context.Context, name, currency, from, through st
 type TrialBalanceQuery struct {
 	From, Through, Prefix, Currency string
 	Depth                           int
+	// Pattern is like "customers/*/promo", where a * stands for one part of a name.
+	Pattern string
 }
 
 // TrialBalance reads all pages of a trial balance.
@@ -136,6 +160,7 @@ func (c *Client) TrialBalance(ctx context.Context, q TrialBalanceQuery) (TrialBa
 	}
 	query := queryOf(
 		nil, "from", q.From, "through", q.Through, "prefix", q.Prefix, "currency", q.Currency, "limit", pageCount,
+		"pattern", q.Pattern,
 	)
 	if q.Depth != 0 {
 		query.Set("depth", strconv.Itoa(q.Depth))
@@ -172,6 +197,15 @@ func (c *Client) ClosedThrough(ctx context.Context) (string, error) {
 // Totals reads the sums of the accounts with a prefix, for each currency.
 func (c *Client) Totals(ctx context.Context, prefix string) ([]Total, error) {
 	return field[[]Total](ctx, c, "/v1/totals", "totals", "prefix", prefix)
+}
+
+// TotalsMatching reads the sums of the accounts that match a pattern such as "customers/*/promo",
+// for each currency.
+func (c *Client) TotalsMatching(ctx context.Context, pattern string) ([]Total, error) {
+	type totals struct{ Totals []Total }
+	fits := func(found totals) bool { return found.Totals != nil }
+	found, err := read(ctx, c, "/v1/totals", url.Values{"pattern": {pattern}}, fits)
+	return found.Totals, err
 }
 
 // Currencies reads those of ISO 4217, and the defined ones.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -106,8 +107,12 @@ func ended(ctx context.Context) error { return unavailable(nil, ctx.Err()) }
 
 // pages yields the items of page after page, or an error as the last.
 func pages[T any](ctx context.Context, c *Client, path string, metadata Metadata, pairs ...string) iter.Seq2[T, error] {
+	return pagesOf[T](ctx, c, path, queryOf(metadata, pairs...))
+}
+
+func pagesOf[T any](ctx context.Context, c *Client, path string, filters url.Values) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		query := queryOf(metadata, pairs...)
+		query := maps.Clone(filters)
 		query.Set("limit", pageCount)
 		for {
 			found, err := read(ctx, c, path, query, func(p page[T]) bool { return p.items != nil })

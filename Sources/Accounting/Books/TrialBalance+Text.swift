@@ -40,11 +40,15 @@ extension TrialBalance {
   }
 
   private var filterText: String {
+    let beginning: String = "accounts that begin with " + prefixes.joined(separator: " or ")
     let accounts: String =
-      switch prefixes {
-      case []: "no accounts"
-      case [""]: "all accounts"
-      default: "accounts that begin with " + prefixes.joined(separator: " or ")
+      switch (prefixes, pattern) {
+      case ([], _): "no accounts"
+      case ([""], nil): "all accounts"
+      case (_, nil): beginning
+      case (_, let pattern?):
+        prefixes.contains { pattern.utf8.starts(with: $0.utf8) }
+          ? "accounts that match \(pattern)" : "\(beginning) and match \(pattern)"
       }
     return accounts + (currency.map { " in \($0)" } ?? "") + (depth.map { " at depth \($0)" } ?? "")
   }

@@ -65,6 +65,8 @@ package struct TrialBalance: Sendable {
   /// The report has the accounts with these prefixes, which follow from the filter and the
   /// permissions.
   package var prefixes: [String] = [""]
+  /// The pattern that their names also match.
+  package var pattern: String?
   package var depth: Int?
   package var currency: String?
   /// Whether the report says that its ledger is a sandbox.
@@ -89,7 +91,8 @@ package struct TrialBalance: Sendable {
       "from": period.lowerBound, "through": period.upperBound, "rows": rows, "totals": totals,
       "final": closedBy != nil, "closed_by": closing, "sequence": sequence, "ledger": ledger,
       "zone": zone,
-      "filter": ["prefixes": prefixes, "depth": depth, "currency": currency] as JSONMembers,
+      "filter": ["prefixes": prefixes, "pattern": pattern, "depth": depth, "currency": currency]
+        as JSONMembers,
     ]
   }
 }

@@ -148,7 +148,8 @@ package struct PaymentFile {
     var payments: [ReadPayment] = []
     var isAtEnd: Bool = false
     while payments.isEmpty, !isAtEnd {
-      // For a pipe, the decimal mark and the order of dates are only known after the whole part has been read.
+      // For a pipe, the decimal mark and the order of dates are only known after the whole part
+      // has been read.
       var part: [FileRow] = []
       var byteCount: Int = 0
       while part.count + payments.count < countMax, byteCount < byteCountMax {
@@ -253,7 +254,8 @@ extension PaymentFile {
       guard line.row.id != nil else {
         throw FileFault(
           line: line.line,
-          "the line has no transaction_id. Give it that of its entry, or remove it if it is a total."
+          "the line has no transaction_id. Give it that of its entry, or remove it"
+            + " if it is a total."
         )
       }
       if let prefix = cells.options.idPrefix {

@@ -30,10 +30,25 @@ extension LedgerClient {
     from first: String? = nil, through last: String? = nil, prefix: String? = nil,
     depth: Int? = nil, currency: String? = nil
   ) async throws(ClientError) -> LedgerTrialBalance {
-    let query: Query = [
+    try await trialBalance([
       ("from", first), ("through", last), ("prefix", prefix), ("depth", depth?.description),
-      ("currency", currency), ("limit", "10000"),
-    ]
+      ("currency", currency),
+    ])
+  }
+
+  /// Returns the trial balance of the accounts that match a pattern.
+  public func trialBalance(
+    from first: String? = nil, through last: String? = nil, pattern: String,
+    depth: Int? = nil, currency: String? = nil
+  ) async throws(ClientError) -> LedgerTrialBalance {
+    try await trialBalance([
+      ("from", first), ("through", last), ("pattern", pattern), ("depth", depth?.description),
+      ("currency", currency),
+    ])
+  }
+
+  private func trialBalance(_ filters: Query) async throws(ClientError) -> LedgerTrialBalance {
+    let query: Query = filters + [("limit", "10000")]
     var whole = try await get("/v1/trial-balance", query, LedgerTrialBalance.init)
     while let cursor = whole.cursor {
       let page = try await get(

@@ -75,6 +75,31 @@ extension LedgerClient {
     return LedgerList(self, "/v1/accounts", query + Self.query(metadata), LedgerAccount.init)
   }
 
+  /// Returns the accounts that match a pattern, in the order of their names. A part of the pattern
+  /// that is `*` matches any one part of a name, and a final slash matches everything below.
+  public func accounts(pattern: String, currency: String? = nil) -> LedgerList<LedgerAccount> {
+    let query: Query = [("pattern", pattern), ("currency", currency)]
+    return LedgerList(self, "/v1/accounts", query, LedgerAccount.init)
+  }
+
+  /// Reads the accounts with up to 100 names at one moment. Unknown names are left out.
+  public func accounts(named names: [String], currency: String? = nil) async throws(ClientError)
+    -> [LedgerAccount]
+  {
+    guard !names.isEmpty else { return [] }
+    let query: Query = names.map { ("account", $0) } + [("currency", currency)]
+    var all: [LedgerAccount] = []
+    for try await account in LedgerList(self, "/v1/accounts", query, LedgerAccount.init) {
+      all.append(account)
+    }
+    return all
+  }
+
+  /// Returns the sums of the accounts that match a pattern, for each currency.
+  public func totals(pattern: String) async throws(ClientError) -> [LedgerTotal] {
+    try await get("/v1/totals", [("pattern", pattern)]) { $0["totals"]?.all(LedgerTotal.init) }
+  }
+
   /// Returns the sums of the accounts with a prefix, for each currency.
   public func totals(prefix: String? = nil) async throws(ClientError) -> [LedgerTotal] {
     try await get("/v1/totals", [("prefix", prefix)]) { $0["totals"]?.all(LedgerTotal.init) }

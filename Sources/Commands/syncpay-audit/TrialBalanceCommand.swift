@@ -29,8 +29,8 @@ struct TrialBalanceCommand: ParsableCommand {
     let balance = try syncpay_audit.run { () throws(AuditError) in
       try log.trialBalance(
         from: options.from ?? .first, through: options.through,
-        prefix: Array((options.prefix ?? "").utf8),
-        depth: options.depth, currency: options.currency)
+        prefix: Array((options.selection.prefix ?? "").utf8),
+        pattern: options.selection.pattern, depth: options.depth, currency: options.currency)
     }
     Terminal.endProgress()
     log.noteOmittedBatches()

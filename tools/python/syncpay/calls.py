@@ -191,7 +191,7 @@ class Calls:
                 raise
             return None
 
-    def _pages(self, path: str, read: Callable[[Fields], T], **query: str | None) -> Listing[T]:
+    def _pages(self, path: str, read: Callable[[Fields], T], **query: object) -> Listing[T]:
         asked: Fields = {**query, "limit": PAGE_COUNT, "cursor": None}
         items = _all(path.rsplit("/", 1)[1], read)
         while True:
@@ -225,6 +225,8 @@ class Calls:
         prefix: str | None = None,
         currency: str | None = None,
         *,
+        pattern: str | None = None,
+        names: Iterable[str] | None = None,
         metadata: Mapping[str, str] | None = None,
         state: Literal["open", "frozen", "closed", "receive_only"] | None = None,
         balance_min: Amount | None = None,
@@ -232,10 +234,18 @@ class Calls:
     ) -> Listing[Account]:
         """The accounts that pass all given filters, in the order of their names.
 
-        The bounds of the balance are inclusive, and need a currency.
+        In a `pattern` such as `customers/*/promo`, a `*` stands for one part of a name. Up to 100
+        `names` are read at one moment, and unknown ones are left out. The bounds of the balance are
+        inclusive, and need a currency.
         """
-        return self._pages(
+        if isinstance(names, str):
+            raise TypeError("names is a list of names, not one name")
+        listed = None if names is None else list(names)
+        if listed == []:
+            return
+        yield from self._pages(
             "/v1/accounts", Account.read, prefix=prefix, currency=currency, state=state,
+            pattern=pattern, account=listed,
             balance_min=_exact(balance_min), balance_max=_exact(balance_max), **_pairs(metadata),
         )  # fmt: skip
 
@@ -303,11 +313,12 @@ class Calls:
         last: Day | None = None,
         *,
         prefix: str | None = None,
+        pattern: str | None = None,
         depth: int | None = None,
         currency: str | None = None,
     ) -> Call[TrialBalance]:
         """Both days count. With `depth`, accounts are added up by so many parts of their names."""
-        query: Fields = {"prefix": prefix, "depth": depth, "currency": currency}
+        query: Fields = {"prefix": prefix, "pattern": pattern, "depth": depth, "currency": currency}
         query |= {"from": first and day_text(first), "through": last and day_text(last)}
         query["limit"] = PAGE_COUNT
         rows: list[TrialBalanceRow] = []
@@ -328,9 +339,10 @@ class Calls:
 
         return self._read("/v1/periods", {}, read)
 
-    def totals(self, prefix: str | None = None) -> Call[list[Total]]:
-        """The sums of the accounts with a prefix, for each currency."""
-        return self._read("/v1/totals", {"prefix": prefix}, _all("totals", Total.read))
+    def totals(self, prefix: str | None = None, *, pattern: str | None = None) -> Call[list[Total]]:
+        """The sums of the accounts with a prefix or a pattern, for each currency."""
+        query = {"prefix": prefix, "pattern": pattern}
+        return self._read("/v1/totals", query, _all("totals", Total.read))
 
     def branches(self, prefix: str | None = None) -> Listing[Branch]:
         """The names that continue a prefix up to the next `/`, with their totals."""

@@ -166,9 +166,13 @@ export class Client {
   }
 
   /** The accounts that pass all given filters, in the order of their names. */
-  accounts(
+  async *accounts(
     options: CallOptions & {
       prefix?: string;
+      /** A name in which each part that is `*` matches any one part. */
+      pattern?: string;
+      /** Up to 100 names, which are read at one moment. Unknown ones are left out. */
+      names?: readonly string[];
       currency?: string;
       metadata?: answers.Metadata;
       state?: "open" | "frozen" | "closed" | "receive_only";
@@ -177,7 +181,11 @@ export class Client {
       balance_max?: Amount;
     } = {},
   ): AsyncGenerator<answers.Account, void, undefined> {
-    return pages(this.#nodes, "/v1/accounts", plain(options), answers.account);
+    const { names, ...filters } = plain(options);
+    if (names !== undefined && !Array.isArray(names)) throw new TypeError("names is an array");
+    if (names?.length === 0) return;
+    const named = new URLSearchParams(names?.map((name) => ["account", name]));
+    yield* pages(this.#nodes, `/v1/accounts${names ? `?${named}` : ""}`, filters, answers.account);
   }
 
   /** The entries of an account, by default the oldest first. */
@@ -218,6 +226,7 @@ export class Client {
       from?: string;
       through?: string;
       prefix?: string;
+      pattern?: string;
       depth?: number;
       currency?: string;
     } = {},
@@ -243,8 +252,10 @@ export class Client {
     });
   }
 
-  /** The sums of the accounts with a prefix, for each currency. */
-  totals(options: CallOptions & { prefix?: string } = {}): Promise<answers.Total[]> {
+  /** The sums of the accounts with a prefix or a pattern, for each currency. */
+  totals(
+    options: CallOptions & { prefix?: string; pattern?: string } = {},
+  ): Promise<answers.Total[]> {
     const read = (body: unknown) => answers.list(answers.total)(answers.object(body).totals);
     return ask(this.#nodes, "/v1/totals", plain(options), read);
   }

@@ -101,7 +101,8 @@ function make(type: string, given: object, extra: unknown): Operation {
       fields[name] = exact(value as Amount);
     }
   }
-  if (fields.spending_limit) fields.spending_limit = requestedLimit(fields.spending_limit as Fields);
+  if (fields.spending_limit)
+    fields.spending_limit = requestedLimit(fields.spending_limit as Fields);
   if (fields.spending_limits) {
     fields.spending_limits = [...(fields.spending_limits as Fields[])].map(requestedLimit);
   }
@@ -224,7 +225,10 @@ export function check(
  * Applies all of its members or none. Their own ids are not used. Those whose amount is "rest"
  * share the `total`: each asks for what the earlier ones have left.
  */
-export function group(members: Iterable<Operation>, fields: Dated & { total?: Amount } = {}): Operation {
+export function group(
+  members: Iterable<Operation>,
+  fields: Dated & { total?: Amount } = {},
+): Operation {
   const operations = [...members].map((member) => member.fields);
   return make("group", { ...fieldsOf(fields, "group"), operations }, arguments[2]);
 }

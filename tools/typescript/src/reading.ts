@@ -110,7 +110,7 @@ export async function* pages<T>(
   read: answers.Reader<T>,
 ): AsyncGenerator<T, void, undefined> {
   const query: Query = { ...given, limit: pageCount };
-  const name = path.slice(path.lastIndexOf("/") + 1);
+  const name = path.slice(path.lastIndexOf("/") + 1).split("?")[0];
   do {
     const page = await get(nodes, path, query, (body) => ({
       items: answers.list(read)(answers.object(body)[name]),

@@ -79,8 +79,7 @@ export const requestFields: Record<string, string | undefined> = {
   define_currency: "currency decimals",
   payment:
     "sender receiver amount currency reference metadata balancing force amount_max value_date",
-  hold:
-    "sender receiver amount currency reference metadata balancing force timeout_seconds amount_max",
+  hold: "sender receiver amount currency reference metadata balancing force timeout_seconds amount_max",
   capture: "hold member amount final reference metadata force amount_max value_date",
   void: "hold member reference metadata",
   refund: "payment member amount reference metadata force amount_max value_date",

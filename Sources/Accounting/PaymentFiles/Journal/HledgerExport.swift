@@ -30,7 +30,8 @@ enum HledgerExport {
     guard !["()", "[]"].contains([name.first ?? 0, name.last ?? 0].text) else {
       throw FileFault(
         line: row.line,
-        "\(name.shown) is a virtual posting, which moves no money. Export with 'hledger print --real'."
+        "\(name.shown) is a virtual posting, which moves no money. Export with"
+          + " 'hledger print --real'."
       )
     }
     row.sender?.bytes = name.map { $0 == UInt8(ascii: ":") ? UInt8(ascii: "/") : $0 }

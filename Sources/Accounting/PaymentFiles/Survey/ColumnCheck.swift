@@ -89,8 +89,8 @@ struct ColumnCheck {
     return known.contains(where: \.isClear) || known.count == filled.count && known.count > 1
   }
 
-  /// Whether the values of a column such as `state` are statuses. States of a country have capitals,
-  /// and one of them is `OK`.
+  /// Whether the values of a column such as `state` are statuses. States of a country have
+  /// capitals, and one of them is `OK`.
   private var mayHaveStatuses: Bool {
     let hasWord: Bool = filled.contains { value in
       value.key.count > 2 && Vocabulary.status(value.key) != nil

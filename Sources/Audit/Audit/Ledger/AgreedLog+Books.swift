@@ -43,7 +43,8 @@ extension AgreedLog {
   /// Returns the trial balance of the certainly committed log. If `through` is nil, it ends on the
   /// log's last day. Returns nil if the currency does not exist.
   package func trialBalance(
-    from: Day, through: Day?, prefix: [UInt8], depth: Int?, currency: String?
+    from: Day, through: Day?, prefix: [UInt8], pattern: AccountPattern?, depth: Int?,
+    currency: String?
   ) throws(AuditError) -> TrialBalance? {
     let calendar = try calendar(through: committed) ?? BookCalendar()
     var time: Int64 = 0
@@ -83,7 +84,9 @@ extension AgreedLog {
     }
     var (rows, totals) = (RowCollector(depth: depth), RowCollector(depth: 0))
     for (key, sums) in sums.sorted(by: { $0.key < $1.key })
-    where key.name.starts(with: prefix) && currency ?? key.currency.code == key.currency.code {
+    where key.name.starts(with: prefix) && pattern?.matches(key.name) ?? true
+      && currency ?? key.currency.code == key.currency.code
+    {
       rows.take(key, sums)
       totals.take(key, sums)
     }
@@ -92,7 +95,9 @@ extension AgreedLog {
     (balance.rows, balance.totals) = (rows.rows, totals.rows)
     balance.describe(at: end.state.lastSequence, by: calendar)
     (balance.depth, balance.currency) = (depth, currency)
-    balance.prefixes = [String(decoding: prefix, as: UTF8.self)]
+    let beginning: [UInt8]? = if let pattern { pattern.beginning(within: prefix) } else { prefix }
+    balance.prefixes = beginning.map { [String(decoding: $0, as: UTF8.self)] } ?? []
+    balance.pattern = pattern?.text
     return balance
   }
 

@@ -19,8 +19,7 @@ package struct TrialBalanceOptions: ParsableArguments {
     help: ArgumentHelp("The last day; default: today.", valueName: "day"), transform: Day.typed)
   package var through: Day?
 
-  @Option(help: "Only accounts whose names begin with this text.")
-  package var prefix: String?
+  @OptionGroup package var selection: AccountSelectionOptions
 
   @Option(help: "Group accounts by this many leading parts of their names, separated by slashes.")
   package var depth: Int?

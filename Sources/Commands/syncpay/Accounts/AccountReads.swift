@@ -154,8 +154,13 @@ struct AccountsList: OperatorCommand {
 
   @OptionGroup var reading: ReadOptions
 
-  @Option(help: "Only accounts whose names begin with this.")
-  var prefix: String?
+  @OptionGroup var selection: AccountSelectionOptions
+
+  @Option(
+    name: .customLong("account"),
+    help: ArgumentHelp(
+      "Only accounts with this name. Repeatable, up to 100 times.", valueName: "name"))
+  var names: [String] = []
 
   @Option(help: "Only accounts in this currency.", transform: { $0.uppercased() })
   var currency: String?
@@ -183,15 +188,22 @@ struct AccountsList: OperatorCommand {
       "Only balances of at most this amount. It needs --currency.", valueName: "amount"))
   var balanceMax: String?
 
+  @OptionGroup var amounts: AmountOptions
+
   @Option(help: "The maximum number of accounts to show.")
   var limit = 1000
+
+  func validate() throws {
+    for bound in [balanceMin, balanceMax] { try amounts.check(bound, in: currency) }
+  }
 
   func perform() async throws {
     try await reading.list(
       "accounts", "/v1/accounts",
-      [
-        ("prefix", prefix), ("currency", currency), ("containing", containing), ("state", state),
-        ("balance_min", balanceMin), ("balance_max", balanceMax),
+      selection.query + names.map { ("account", $0) } + [
+        ("currency", currency), ("containing", containing), ("state", state),
+        ("balance_min", amounts.digits(of: balanceMin, in: currency)),
+        ("balance_max", amounts.digits(of: balanceMax, in: currency)),
       ]
         + SearchOptions.query(metadata: metadata), limit: limit,
       columns: ["account", "currency", "balance", "available", "floor", "ceiling", "state"])
@@ -256,11 +268,10 @@ struct AccountsTotals: OperatorCommand {
 
   @OptionGroup var reading: ReadOptions
 
-  @Option(help: "Only accounts whose names begin with this.")
-  var prefix: String?
+  @OptionGroup var selection: AccountSelectionOptions
 
   func perform() async throws {
-    let totals = try await reading.get("/v1/totals", [("prefix", prefix)])["totals"]?.elements ?? []
+    let totals = try await reading.get("/v1/totals", selection.query)["totals"]?.elements ?? []
     guard !totals.isEmpty else { return Terminal.note("No accounts.") }
     reading.nodes.show(
       totals, columns: ["currency", "accounts", "balance", "available", "received", "sent"])

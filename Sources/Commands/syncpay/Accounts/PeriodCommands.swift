@@ -34,11 +34,11 @@ struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
   var form: TrialBalance.Format?
 
   func perform() async throws {
-    let filters = [
-      ("from", options.from?.description), ("through", options.through?.description),
-      ("prefix", options.prefix),
-      ("depth", options.depth.map { String($0) }), ("currency", options.currency),
-    ]
+    let filters =
+      [
+        ("from", options.from?.description), ("through", options.through?.description),
+        ("depth", options.depth.map { String($0) }), ("currency", options.currency),
+      ] + options.selection.query
     let balance = try await reading.nodes.read {
       try await $0.trialBalance(filters + [("consistency", reading.consistency.rawValue)])
     }
@@ -73,6 +73,7 @@ extension Reader {
       (balance.ledger, balance.zone) = (page["ledger"]?.text, page["zone"]?.text)
       func given(_ name: String) -> String? { filters.first { $0.0 == name }?.1 }
       (balance.depth, balance.currency) = (given("depth").flatMap { Int($0) }, given("currency"))
+      balance.pattern = given("pattern")
       balance.prefixes =
         page["filter"]?["prefixes"]?.elements?.compactMap(\.text) ?? [given("prefix") ?? ""]
       if let id = page["closed_by"]?["transaction_id"]?.text {

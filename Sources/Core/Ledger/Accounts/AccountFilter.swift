@@ -7,6 +7,8 @@ package struct AccountFilter: Sendable {
   private let part: [UInt8]
   /// The state that an account must have, or nil for any.
   package var status: AccountStatus?
+  /// The pattern that a name must match, or nil for any.
+  package var pattern: AccountPattern?
   /// The balances that pass, in minor units.
   package var balances: ClosedRange<Int128> = .min ... .max
 
@@ -17,9 +19,13 @@ package struct AccountFilter: Sendable {
 
   private static func small(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte | 32 : byte }
 
-  package func passes(
-    _ name: some RandomAccessCollection<UInt8>, _ found: Currency, _ state: AccountState
-  ) -> Bool {
+  package func passes(_ key: AccountKey, _ state: AccountState) -> Bool {
+    key.name.withUnsafeBufferPointer { passes($0, key.currency, state) }
+  }
+
+  func passes(_ name: UnsafeBufferPointer<UInt8>, _ found: Currency, _ state: AccountState) -> Bool
+  {
+    guard pattern?.matches(name) ?? true else { return false }
     guard status ?? state.terms.status == state.terms.status, balances.contains(state.sums.balance)
     else { return false }
     guard currency ?? found == found, name.count >= part.count else { return false }

@@ -104,12 +104,69 @@ extension LedgerState {
     return (page, next)
   }
 
-  /// Returns the totals of the accounts with one of the prefixes, by currency. Reads all accounts.
-  package func totals(prefixes: [[UInt8]] = [[]]) -> [AccountTotal] {
+  /// Returns up to `limit` accounts with one of the names that follow `cursor`, in ascending order,
+  /// that pass the filter. `next` is the cursor for the rest, or nil at the end.
+  package func accounts(
+    named names: Set<[UInt8]>, filter: AccountFilter, after cursor: AccountKey?, limit: Int
+  ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
+    var page: [(key: AccountKey, state: AccountState)] = []
+    let candidates: [Currency] = currencies
+    for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+      for currency in candidates {
+        let key = AccountKey(name: name, currency: currency)
+        guard cursor.map({ $0 < key }) ?? true, let state = state(of: key),
+          filter.passes(key, state)
+        else { continue }
+        guard page.count < limit else { return (page, page.last?.key) }
+        page.append((key, state))
+      }
+    }
+    return (page, nil)
+  }
+
+  /// Returns the totals of all accounts, by currency.
+  package func totals() -> [AccountTotal] { totals(of: 0..<accounts.count) }
+
+  /// Returns the totals of the accounts that have one of the prefixes and match the pattern, by
+  /// currency. The work grows with the number of accounts that have one of the prefixes.
+  ///
+  /// Precondition: none of the prefixes begins another. Unless the only prefix is empty, see
+  /// ``arrangeAccounts(atMost:)``.
+  package mutating func totals(prefixes: [[UInt8]], pattern: AccountPattern?) -> [AccountTotal] {
+    if prefixes != [[]], let numbers = fewAccounts(with: prefixes) {
+      return totals(of: numbers) { pattern?.matches($0) ?? true }
+    }
+    return totals(of: 0..<accounts.count) { name in
+      prefixes.contains { name.starts(with: $0) } && pattern?.matches(name) ?? true
+    }
+  }
+
+  /// Returns the numbers of the accounts with one of the prefixes, or nil if they are more than an
+  /// eighth of the ledger. It is then faster to read all accounts in memory order.
+  private mutating func fewAccounts(with prefixes: [[UInt8]]) -> [Int]? {
+    _ = accounts.arrange(atMost: .max)
+    let countMax: Int = accounts.count / 8
+    var numbers: [Int] = []
+    for prefix in prefixes {
+      accounts.visitInOrder {
+        accounts.name($0).lexicographicallyPrecedes(prefix)
+      } _: { number in
+        guard numbers.count <= countMax, accounts.name(number).starts(with: prefix) else {
+          return false
+        }
+        numbers.append(number)
+        return true
+      }
+    }
+    return numbers.count <= countMax ? numbers : nil
+  }
+
+  private func totals(
+    of numbers: some Sequence<Int>,
+    where isWanted: (UnsafeBufferPointer<UInt8>) -> Bool = { _ in true }
+  ) -> [AccountTotal] {
     var totals = currencies.map { AccountTotal(currency: $0) }
-    for number in 0..<accounts.count {
-      let name = accounts.name(number)
-      guard prefixes.contains(where: { name.starts(with: $0) }) else { continue }
+    for number in numbers where isWanted(accounts.name(number)) {
       let currency = accounts.currency(number)
       let place = partition(totals.count) { totals[$0].currency < currency }
       guard place < totals.count else { continue }

@@ -1,7 +1,8 @@
 import LedgerRecords
 import Bytes
 
-/// The steps in a snapshot: an item for each facts with their shares, then one of u8 0 and the number of movements.
+/// The steps in a snapshot: an item for each facts with their shares, then one of u8 0 and
+/// the number of movements.
 extension StepTable {
   func write<E: Error>(
     to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void

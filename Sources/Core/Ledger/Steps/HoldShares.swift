@@ -9,7 +9,7 @@ struct HoldShares: Hashable, Sendable {
     ByteOutput.varintByteCountMax + SpendingPeriod.allCases.count * ByteOutput.varint128ByteCountMax
   }
 
-  /// The step that last changed the shares. An allowance that began to count later has none of them.
+  /// The step that last changed the shares. An allowance that began to count later has none.
   private let step: StepID
   /// Minor units for each period, in the order of the periods.
   private let units: [Int128]
@@ -28,7 +28,9 @@ struct HoldShares: Hashable, Sendable {
     allowance.since <= step ? units[Int(allowance.limit.period.rawValue) - 1] : 0
   }
 
-  /// Writes the step and the four amounts as varints. HAZARD: the ledger's digest covers these bytes.
+  /// Writes the step and the four amounts as varints.
+  ///
+  /// HAZARD: the ledger's digest covers these bytes.
   func write(to output: inout ByteOutput) {
     output.varint(step.rawValue)
     for amount in units { output.varint128(amount) }

@@ -159,7 +159,7 @@ package struct Rejection: Error, Hashable, Sendable {
     case .aboveSpendingLimit: "raise the limit, or wait until it resets"
     case .versionDiffers, .checkFailed, .amountChanged: "read it again"
     case .paymentUnknown where hints.contains(.groupWithoutLeg):
-      "specify member, or leave out the amount to refund the whole group"
+      "specify member, or omit the amount to refund the whole group"
     case .totalNotReached: "add money to a source, or add a leg"
     case .holdUnknown, .paymentUnknown: "for a leg of a group, also specify member"
     case .holdCaptured: "refund the capture, or make a new hold"

@@ -50,7 +50,9 @@ package struct Allowance: Hashable, Sendable, BitwiseCopyable {
     (spent, resetDayNumber) = (0, UInt32(limit.period.nextStart(after: today).number))
   }
 
-  /// Writes all but ``since``. HAZARD: the ledger's digest covers these bytes, so they must never change.
+  /// Writes all but ``since``.
+  ///
+  /// HAZARD: the ledger's digest covers these bytes, so they must never change.
   package func write(to output: inout ByteOutput) {
     limit.write(to: &output)
     output.varint128(spent)

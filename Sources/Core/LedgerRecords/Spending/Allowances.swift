@@ -25,8 +25,8 @@ package struct Allowances: Hashable, Sendable {
     for place in all.indices { change(&all[place]) }
   }
 
-  /// Writes a single allowance as feature level 8 does, unless it has ``Allowance/since``. Otherwise
-  /// it writes u8 0, a u8 count, and each allowance with that step as a varint.
+  /// Writes a single allowance as feature level 8 does, unless it has ``Allowance/since``.
+  /// Otherwise it writes u8 0, a u8 count, and each allowance with that step as a varint.
   ///
   /// HAZARD: the ledger's digest covers these bytes, so they must never change.
   package func write(to output: inout ByteOutput) {

@@ -40,7 +40,8 @@ package enum SpendingPeriod: UInt8, Sendable, CaseIterable, Comparable, BitwiseC
 
 /// The most that an account may spend in each period.
 ///
-/// A record has the period as a u8, with bit 4 for ``restoresReleased``, and then the amount as a varint.
+/// A record has the period as a u8, with bit 4 for ``restoresReleased``, and then the amount as a
+/// varint.
 package struct SpendingLimit: Hashable, Sendable, BitwiseCopyable {
   package static let fieldName: String = "spending_limit"
 
@@ -54,8 +55,8 @@ package struct SpendingLimit: Hashable, Sendable, BitwiseCopyable {
   private static let restoreFlag: UInt8 = 0x10
   /// The form of a limit, for error messages.
   static let expectation: String =
-    #"an object like {"amount": "50.00", "per": "day"}, where the amount is 0 or more, per is day, "#
-    + "week, month or year, and the only other field may be restore_released"
+    #"an object like {"amount": "50.00", "per": "day"}, where the amount is 0 or more, per is "#
+    + "day, week, month or year, and the only other field may be restore_released"
 
   package init(_ minorUnits: Int128, per period: SpendingPeriod, restoresReleased: Bool = false) {
     precondition(minorUnits >= 0)

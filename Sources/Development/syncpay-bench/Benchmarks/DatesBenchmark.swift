@@ -4,7 +4,7 @@ import Bytes
 import LedgerRecords
 import PlainText
 
-/// Measures balances on a day, and the trial balance with payments beside it.
+/// Measures balances on a day, totals, and the trial balance with payments beside it.
 struct DatesBenchmark: Sendable {
   /// The dates ascend over three years, as those of an import do.
   private static let firstDay = Day(18_628)
@@ -26,7 +26,7 @@ struct DatesBenchmark: Sendable {
       let rate = try await node.fill(settings.operations, payment)
       let bytes = try await node.metric("index_size_bytes") / Double(settings.operations)
       return try await [
-        balances(node) + trialBalance(node) + [
+        balances(node) + totals(node) + trialBalance(node) + [
           .real("indexed_per_second", rate), .real("index_bytes_per_operation", bytes, decimals: 1),
           .count("node_mb", node.cluster.residentByteCount >> 20),
         ]
@@ -61,6 +61,21 @@ struct DatesBenchmark: Sendable {
       .real("busy_balance_ms", Spread(busy).median, decimals: 2),
       .real("quiet_balance_ms", Spread(quiet).median, decimals: 2),
     ]
+  }
+
+  /// Adds up the accounts of one customer, those that a pattern selects among all, and all of them.
+  private func totals(_ node: IndexedNode) async throws -> [Field] {
+    let last: String = "account-\(settings.accounts - 1)"
+    // The first request sorts the accounts by name.
+    var fields: [Field] = [
+      .real("first_totals_ms", try await node.time("GET /v1/totals?prefix=" + last).0)
+    ]
+    for (name, query) in [("narrow", "?prefix=" + last), ("pattern", "?pattern=*"), ("all", "")] {
+      var times: [Double] = []
+      for _ in 0..<9 { times.append(try await node.time("GET /v1/totals" + query).0) }
+      fields.append(.real(name + "_totals_ms", Spread(times).median, decimals: 2))
+    }
+    return fields
   }
 
   /// Reads each trial balance for a different day, because a node caches the most recent totals.

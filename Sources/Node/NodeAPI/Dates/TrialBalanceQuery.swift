@@ -6,7 +6,8 @@ import Synchronization
 
 /// A request for a page of the trial balance.
 struct TrialBalanceQuery: Sendable {
-  static let parameters = ["from", "through", "prefix", "depth", "currency", "limit", "cursor"]
+  static let parameters =
+    ["from", "through"] + AccountSelection.parameters + ["depth", "currency", "limit", "cursor"]
   static let limitMax = 10_000
   /// The maximum number of events that may have followed the first page when a later one is asked
   /// for.
@@ -17,11 +18,11 @@ struct TrialBalanceQuery: Sendable {
     let sequence: UInt64
     let period: ClosedRange<Day>
     let currency: Currency?
-    let prefixes: [[UInt8]]
+    let selection: AccountSelection
   }
 
   private let period: ClosedRange<Day>
-  private let prefixes: [[UInt8]]
+  private let selection: AccountSelection
   private let depth: Int?
   private let currency: Currency?
   private let limit: Int
@@ -34,11 +35,14 @@ struct TrialBalanceQuery: Sendable {
   init(_ request: EndpointRequest, currency: Currency?, today: Day) throws(HTTPProblem) {
     let query = request.query
     let (from, through) = (try query.day("from") ?? .first, try query.day("through"))
-    (self.currency, prefixes) = (currency, request.party.prefixes(within: query["prefix"] ?? []))
+    self.currency = currency
+    selection = try AccountSelection(request)
     depth = try query.integer("depth", in: 1...NameText.nameScalarCountMax)
     limit = try query.limit(default: 1000, max: Self.limitMax)
     var filters = TransactionQuery()
-    filters.account = prefixes.flatMap { $0 + [0] } + "\(depth ?? 0) \(currency?.code ?? "")".utf8
+    let rest: String =
+      "\(depth ?? 0) \(currency?.code ?? "")" + (selection.pattern.map { " \($0.text)" } ?? "")
+    filters.account = selection.prefixes.flatMap { $0 + [0] } + rest.utf8
     (filters.fromNanoseconds, filters.toNanoseconds) = (from.start, through?.start)
     filterDigest = filters.filterMark
     var end = through ?? max(today, from)
@@ -66,13 +70,14 @@ struct TrialBalanceQuery: Sendable {
     var page = TrialBalance(of: period)
     page.describe(at: sequence, by: store.state.calendar)
     (page.ledger, page.depth, page.currency) = (ledger, depth, currency?.code)
-    page.prefixes = prefixes.map { String(decoding: $0, as: UTF8.self) }
+    page.prefixes = selection.prefixes.map { String(decoding: $0, as: UTF8.self) }
+    page.pattern = selection.pattern?.text
     let undone =
       page.closedBy == nil
       ? try await correctionsSinceFirstPage(after: sequence, store.state, index) : [:]
     let key: TotalsKey = TotalsKey(
       sequence: page.closedBy?.sequence ?? page.sequence, period: period, currency: currency,
-      prefixes: prefixes)
+      selection: selection)
     let known = index.totals.withLock { $0.first { $0.key == key }?.rows }
     let (rows, totals) = try await index.read(store) { try read(store, undone, totals: known) }
     if known == nil { index.totals.withLock { $0 = $0.suffix(15) + [(key, totals)] } }
@@ -126,10 +131,11 @@ struct TrialBalanceQuery: Sendable {
       cursor.map { last in rows.rows.prefix { $0.key <= last.last }.count } ?? 0
     }
     var isFull = false
-    for prefix in prefixes where !isFull || known == nil {
+    for prefix in selection.prefixes where !isFull || known == nil {
       try store.forEachAccount(prefix: prefix, from: known == nil ? [] : first, in: period) {
         key, stored in
-        guard currency ?? key.currency == key.currency else { return true }
+        guard currency ?? key.currency == key.currency, selection.pattern?.matches(key.name) ?? true
+        else { return true }
         var sums = stored
         if !undone.isEmpty, let change = undone[key] { sums.add(change) }
         if known == nil { totals.take(key, sums) }
@@ -144,7 +150,8 @@ struct TrialBalanceQuery: Sendable {
     totals.finish()
     // SQLite would not notice a lost row.
     guard
-      prefixes != [[]] || totals.rows.allSatisfy({ $0.sums.opening == 0 && $0.sums.closing == 0 })
+      !selection.isEverything
+        || totals.rows.allSatisfy({ $0.sums.opening == 0 && $0.sums.closing == 0 })
     else {
       throw StoreDamage()
     }

@@ -232,7 +232,10 @@ extension APISchema {
     let filter: APISchema = object(
       "The accounts that the trial balance covers. The prefixes follow from the request "
         + "and the client's permissions",
-      ["prefixes": array(string()), "depth": integer().orNull, "currency": string().orNull])
+      [
+        "prefixes": array(string()), "pattern?": string().orNull, "depth": integer().orNull,
+        "currency": string().orNull,
+      ])
     let balance = object(
       "A page of the trial balance",
       [

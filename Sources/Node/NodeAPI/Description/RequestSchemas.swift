@@ -49,7 +49,6 @@ extension APISchema {
   private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
     -> Field?
   {
-    let isPaying = type.fieldNames.contains("sender")
     let schema: APISchema? =
       switch name {
       case "account", "sender": Self.name
@@ -60,32 +59,11 @@ extension APISchema {
       case "operation": id.described("The id of the operation to annotate")
       case "currency": currency
       case "decimals": integer("Number of decimals", 0...Currency.exponentMax)
-      case "amount" where type.kind == .detailedPayment && place == .group:
-        anyOf(
-          [
-            digits.example("40.00"), number().with("minimum", 0),
-            choice("", ["all", RestAmount.word]),
-          ],
-          "An amount as in a single payment, 0, or 'rest' for what is left of the group's total")
-      case "amount" where !type.legFieldNames.isEmpty && place == .group:
-        anyOf(
-          [
-            digits.example("40.00"), number().with("exclusiveMinimum", 0),
-            choice("", (isPaying ? ["all"] : []) + [RestAmount.word]),
-          ], "An amount as outside a group, or 'rest' for what is left of the group's total")
+      case "amount": amount(of: type, place)
       case RestAmount.capField:
         unsigned.described("The most that a leg with the amount 'rest' takes")
       case "total": amount.described("The amount that the legs with the amount 'rest' share")
-      case "amount" where isPaying:
-        anyOf(
-          [digits.example("40.00"), number().with("exclusiveMinimum", 0), choice("", ["all"])],
-          amount.text + "; the value 'all' needs balancing")
-      case "amount" where type.kind == .adjustHold:
-        amount.described(
-          "The hold's new total, including what was captured. Required unless "
-            + "timeout_seconds is set")
       case "force": boolean("Ignore the accounts' limits, and the states frozen and receive_only")
-      case "amount": amount.described("The amount; by default all that remains")
       case "floor":
         anyOf(
           [limit, number(), choice("", ["unlimited"])],
@@ -131,6 +109,32 @@ extension APISchema {
       }
     let isRequired: Bool = isRequired(name, in: type)
     return schema.map { isRequired ? Field(name, $0) : Field(name + "?", $0.orNull) }
+  }
+
+  /// Returns the schema of an operation's field `amount`.
+  private static func amount(of type: any OperationContent.Type, _ place: Place) -> APISchema {
+    let isPaying: Bool = type.fieldNames.contains("sender")
+    let text: APISchema = digits.example("40.00")
+    let positive: APISchema = number().with("exclusiveMinimum", 0)
+    if type.kind == .detailedPayment && place == .group {
+      return anyOf(
+        [text, number().with("minimum", 0), choice("", ["all", RestAmount.word])],
+        "An amount as in a single payment, 0, or 'rest' for what is left of the group's total")
+    }
+    if !type.legFieldNames.isEmpty && place == .group {
+      return anyOf(
+        [text, positive, choice("", (isPaying ? ["all"] : []) + [RestAmount.word])],
+        "An amount as outside a group, or 'rest' for what is left of the group's total")
+    }
+    if isPaying {
+      return anyOf(
+        [text, positive, choice("", ["all"])], amount.text + "; the value 'all' needs balancing")
+    }
+    guard type.kind == .adjustHold else {
+      return amount.described("The amount; by default all that remains")
+    }
+    return amount.described(
+      "The hold's new total, including what was captured. Required unless timeout_seconds is set")
   }
 
   /// Where an operation is sent.
@@ -278,7 +282,7 @@ extension APISchema {
         choice("Respond only when the timestamp has certainly passed (commit wait)", ["certain"])
       case "currency" where path.hasPrefix("/v1/accounts/") || path == "/v1/movements": currency
       case "currency": currency.described("Only results in this currency")
-      case "account": Self.name
+      case "account" where path != AccountSearch.path: Self.name
       case "prefix" where !isSearch: string("Only accounts with this prefix")
       case "reference": string("Only \(isSearch ? "operations" : "entries") with this reference")
       case "order": choice("\(isSearch ? "desc" : "asc") by default", ["asc", "desc"])
@@ -350,6 +354,15 @@ extension APISchema {
       string("Only operations of accounts with this prefix, which must end in /")
         .with("pattern", "/$").example("wallets/")
     case "amount": digits.described("Only operations with a leg of this amount; needs currency")
+    case "account":
+      array(Self.name).with("maxItems", AccountSearch.nameCountMax)
+        .described("Only accounts with these names, which are read at one moment")
+    case "pattern":
+      string(
+        "Only accounts that match this pattern. A part that is * matches any one part of a name, "
+          + "and a final / matches everything below"
+      ).with("pattern", #"^(\*|[^*/]*)(/(\*|[^*/]*))*$"#).with("minLength", 1).example(
+        "customers/*/promo")
     case "balance_min": limit.described("Only accounts with at least this balance; needs currency")
     case "balance_max": limit.described("Only accounts with at most this balance; needs currency")
     case "state": choice("Only accounts in this state", AccountStatus.allCases.map(\.name))

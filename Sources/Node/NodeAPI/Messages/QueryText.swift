@@ -10,8 +10,9 @@ struct QueryText {
   /// An empty query.
   init() {}
 
-  /// Parses a query. Names that are not in `known`, and repeated names, are errors.
-  init(_ query: Substring, known: [String]) throws(HTTPProblem) {
+  /// Parses a query. Names that are not in `known`, are errors, and so are repeated names other
+  /// than `repeatable`.
+  init(_ query: Substring, known: [String], repeatable: String? = nil) throws(HTTPProblem) {
     for part in Array(query.utf8).split(separator: UInt8(ascii: "&")) {
       let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex
       let rest = part[mark...].dropFirst()
@@ -30,7 +31,8 @@ struct QueryText {
             + (known.isEmpty ? "is none" : "are \(known.joined(separator: ", "))"),
           field: String(name.prefix(100)))
       }
-      guard !pairs.contains(where: { $0.name.utf8.elementsEqual(nameBytes) }) else {
+      guard name == repeatable || !pairs.contains(where: { $0.name.utf8.elementsEqual(nameBytes) })
+      else {
         throw HTTPProblem(
           400, "parameter_repeated", "Parameter \(name) is specified twice; specify it once",
           field: name)
@@ -43,6 +45,9 @@ struct QueryText {
   subscript(_ name: String) -> [UInt8]? {
     pairs.first { $0.name == name }?.value
   }
+
+  /// Returns all values of a repeatable parameter.
+  func values(of name: String) -> [[UInt8]] { pairs.filter { $0.name == name }.map(\.value) }
 
   /// A parameter as `parse` reads it; nil if it is absent. `expected` completes "NAME must be".
   func value<Value>(

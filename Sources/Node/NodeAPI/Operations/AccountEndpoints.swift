@@ -27,8 +27,8 @@ extension Endpoint {
       "GET", "/v1/accounts", for: [.readBalances], "lists accounts",
       parameters: AccountSearch.parameters + [ReadConsistency.parameter], list),
     Endpoint(
-      "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix",
-      parameters: ["prefix", ReadConsistency.parameter], totals),
+      "GET", "/v1/totals", for: [.readBalances], "adds up the accounts with a prefix or a pattern",
+      parameters: AccountSelection.parameters + [ReadConsistency.parameter], totals),
     Endpoint(
       "GET", "/v1/branches", for: [.readBalances],
       "lists the names that continue a prefix up to the next /, with their totals",
@@ -120,10 +120,17 @@ extension Endpoint {
   @Sendable private static func totals(
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let prefixes = request.party.prefixes(within: request.query["prefix"] ?? [])
+    let selection = try AccountSelection(request)
     try await node.confirm(request.query)
     return try await node.page { () async throws(HTTPProblem) in
-      let totals = try await node.withLedger(isLong: true) { $0.totals(prefixes: prefixes) }
+      if selection.prefixes != [[]] {
+        do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
+          throw HTTPProblem(error)
+        }
+      }
+      let totals = try await node.withLedger(isLong: true) {
+        $0.totals(prefixes: selection.prefixes, pattern: selection.pattern)
+      }
       return {
         JSONWriter.object(capacity: 256) { json in
           json.member(totals: totals)

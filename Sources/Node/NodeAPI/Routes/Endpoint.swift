@@ -71,7 +71,9 @@ package final class Endpoint: Sendable {
   /// Parses a request's query. A read without parameters ignores it, but a write must not.
   func query(_ text: Substring) throws(HTTPProblem) -> QueryText {
     text.isEmpty || parameters.isEmpty && !hasBody
-      ? QueryText() : try QueryText(text, known: parameters)
+      ? QueryText()
+      : try QueryText(
+        text, known: parameters, repeatable: path == AccountSearch.path ? "account" : nil)
   }
 
   /// The roles for the documentation.

@@ -45,7 +45,9 @@ package enum EndpointTable {
     method: String, target: String, isSandbox: Bool = false
   ) throws(HTTPProblem) -> EndpointTarget {
     let bytes = target.utf8
-    guard bytes.count <= targetByteCountMax else { throw .targetTooLong }
+    // A hundred names need more room. The limit of a request's whole head still applies to them.
+    guard bytes.count <= targetByteCountMax || bytes.starts(with: "\(AccountSearch.path)?".utf8)
+    else { throw .targetTooLong }
     let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
     let path: String = mark == bytes.endIndex ? target : String(target[..<mark])
     let query = mark == bytes.endIndex ? "" : target[bytes.index(after: mark)...]

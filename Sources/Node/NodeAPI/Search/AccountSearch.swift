@@ -7,15 +7,21 @@ import Ledger
 struct AccountSearch: Sendable {
   typealias Page = (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?)
 
-  static let parameters = [
-    "prefix", "containing", "currency", QueryText.pairParameter, "limit", "cursor", "state",
-    "balance_min", "balance_max",
-  ]
+  static let path: String = "/v1/accounts"
+  static let parameters: [String] =
+    AccountSelection.parameters + [
+      "account", "containing", "currency", QueryText.pairParameter, "limit", "cursor", "state",
+      "balance_min", "balance_max",
+    ]
+  /// The maximum number of values of the parameter `account`.
+  static let nameCountMax: Int = 100
   /// After this many candidates from the index, the page ends early.
   private static let candidateCountMax = 4096
   private static let roundCount = 128
 
   private let prefixes: [[UInt8]]
+  /// The requested names that the client may read, or nil if it has named no account.
+  private var names: Set<[UInt8]>?
   private var filter: AccountFilter
   private let pairs: [SearchTerm]
   private let limit: Int
@@ -23,7 +29,12 @@ struct AccountSearch: Sendable {
 
   init(_ request: EndpointRequest, _ node: NodeResources) async throws(HTTPProblem) {
     let query = request.query
-    limit = try query.limit(default: 100, max: 1000)
+    let given: [[UInt8]] = query.values(of: "account")
+    guard given.count <= Self.nameCountMax else {
+      throw .parameter("account", "Specify at most \(Self.nameCountMax) accounts in one request")
+    }
+    // A name may exist in several currencies, and only a single page is read at one moment.
+    limit = try query.limit(default: given.isEmpty ? 100 : 1000, max: 1000)
     let currency: Currency? = query["currency"] == nil ? nil : try await node.currency(query)
     filter = AccountFilter(currency: currency, containing: query["containing"] ?? [])
     let state: String? = try query.choice("state", AccountStatus.allCases.map(\.name))
@@ -34,8 +45,15 @@ struct AccountSearch: Sendable {
       throw .parameter("balance_min", "balance_min must not be greater than balance_max")
     }
     filter.balances = least...most
-    prefixes = request.party.prefixes(within: query["prefix"] ?? [])
+    let selection = try AccountSelection(request)
+    prefixes = selection.prefixes
+    filter.pattern = selection.pattern
     pairs = try query.metadata(among: node.books?.terms ?? IndexedTerms(metadataKeys: nil))
+    if !given.isEmpty {
+      names = Set(try given.map(RequestParty.anyone.accountName)).filter { name in
+        selection.prefixes.contains { name.starts(with: $0) }
+      }
+    }
     guard let text = query["cursor"] else { return }
     guard let key = CursorText.accountKey(text) else { throw .badCursor }
     cursor = key
@@ -46,12 +64,34 @@ struct AccountSearch: Sendable {
     _ node: NodeResources, _ text: @escaping @Sendable (Page, [Metadata]) -> [UInt8]
   ) async throws(HTTPProblem) -> HTTPAnswer {
     func written(_ found: (Page, [Metadata])) -> PageText { { text(found.0, found.1) } }
+    if let names {
+      return try await node.page { () async throws(HTTPProblem) in
+        written(try await find(names, node))
+      }
+    }
     guard pairs.isEmpty else {
       return try await node.indexedPage { store async throws(HTTPProblem) in
         written(try await findByMetadata(node, store))
       }
     }
     return try await node.page { () async throws(HTTPProblem) in written(try await named(node)) }
+  }
+
+  private func find(_ names: Set<[UInt8]>, _ node: NodeResources) async throws(HTTPProblem)
+    -> (Page, [Metadata])
+  {
+    let page: Page = try await node.withLedger {
+      $0.accounts(named: names, filter: filter, after: cursor, limit: limit)
+    }
+    let found = zip(page.accounts, try await node.metadata(of: page.accounts, isLong: true))
+      .filter { hasPairs($0.1) }
+    return ((found.map(\.0), page.next), found.map(\.1))
+  }
+
+  private func hasPairs(_ metadata: Metadata) -> Bool {
+    pairs.allSatisfy { pair in
+      metadata.pairs.contains { ($0.key, $0.value) == (pair.key, pair.value) }
+    }
   }
 
   private func named(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
@@ -77,12 +117,10 @@ struct AccountSearch: Sendable {
       }
       let accounts = try await node.withLedger { ledger in
         keys.compactMap { key in ledger.state(of: key).map { (key: key, state: $0) } }
-          .filter { filter.passes($0.key.name, $0.key.currency, $0.state) }
+          .filter { filter.passes($0.key, $0.state) }
       }
       for (account, metadata) in zip(accounts, try await node.metadata(of: accounts, isLong: true))
-      where pairs.allSatisfy({ pair in
-        metadata.pairs.contains { ($0.key, $0.value) == (pair.key, pair.value) }
-      }) {
+      where hasPairs(metadata) {
         guard shown.count < limit else { return ((page.accounts, page.accounts.last?.key), shown) }
         page.accounts.append(account)
         shown.append(metadata)

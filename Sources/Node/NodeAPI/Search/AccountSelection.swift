@@ -1,0 +1,22 @@
+import LedgerRecords
+
+/// The accounts that the parameters `prefix` and `pattern` select, among those the client may read.
+struct AccountSelection: Equatable, Sendable {
+  static let parameters: [String] = ["prefix", "pattern"]
+
+  /// Every selected name begins with one of these. They ascend, and none begins another.
+  let prefixes: [[UInt8]]
+  let pattern: AccountPattern?
+
+  init(_ request: EndpointRequest) throws(HTTPProblem) {
+    let prefix: [UInt8] = request.query["prefix"] ?? []
+    do { pattern = try request.query["pattern"].map(AccountPattern.init) } catch {
+      throw .parameter("pattern", error.sentence("pattern"))
+    }
+    let beginning: [UInt8]? = if let pattern { pattern.beginning(within: prefix) } else { prefix }
+    prefixes = beginning.map(request.party.prefixes(within:)) ?? []
+  }
+
+  /// Whether it selects the whole ledger.
+  var isEverything: Bool { prefixes == [[]] && pattern == nil }
+}
