@@ -188,3 +188,21 @@ def test_a_sandbox_says_so_and_offers_the_statement_of_its_own_month(page):
         page.goto(f"{box.url}/console#/account?name=ann&currency=USD")
         expect(page.locator("header")).to_contain_text("This is a sandbox.")
         expect(card(page, "Statement").locator("[name=from]")).to_have_value("2040-03-01")
+
+
+def test_the_page_and_the_csv_have_a_shared_total_and_annotations(start, page):
+    cluster = start(1)
+    legs = [payment("promo", "shop", "rest", amount_max="30"), payment("cash", "shop", "rest")]
+    order = {"type": "group", "transaction_id": "order", "total": "80", "operations": legs}
+    note = {"type": "annotate", "operation": "order", "metadata": {"case": "7"}}
+    operate(cluster.http(), [order, note])
+    visit(page, cluster.urls[0], "operation", id="order")
+    expect(card(page, "Request")).to_contain_text("Shared total80.00 USD")
+    expect(card(page, "Steps")).to_contain_text("takes the rest, up to 30.00")
+    visit(page, cluster.urls[0], "operations", type="group")
+    with page.expect_download() as download:
+        click(page, "Download CSV")
+    saved = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
+    assert [(row["amount"], row["total"], row["annotations"]) for row in saved] == [
+        (amount, "80.00", '{"case":"7"}') for amount in ("30.00", "50.00")
+    ]

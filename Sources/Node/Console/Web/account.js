@@ -1,7 +1,7 @@
 // The view of one account.
 
 import { trail } from "./accounts.js";
-import { block, holdButtons, pay, setLimits, setSpendingLimit, setState } from "./actions.js";
+import { block, holdButtons, pay, setLimits, setSpendingLimit, setSpendingLimits, setState } from "./actions.js";
 import { Problem, accountPath, get, may, request, nodeTime } from "./api.js";
 import { lineChart } from "./chart.js";
 import { accountLink, address, badge, banner, button, card, columns, dressed, facts, field, fill, filters, form, given, h, heading, input, link, money, note, operationLink, pager, save, table } from "./dom.js";
@@ -79,15 +79,22 @@ const references = ({ reference, original_reference: original }) => h("span", {}
   original && original !== reference && h("small", {}, reference ? " for " : "for ", given(original)));
 
 /** @param {Account} found */
-const terms = (found) => card("Limits and state", facts([
-  ["State", badge(found.state === "open" ? "good" : "warning", found.state)],
-  ["Floor", found.floor === null ? "by the cluster's rule" : found.floor === "unlimited" ? "none" : money(found.floor)],
-  ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ["Spending limit", spendingLimit(found.spending_limit)],
-  ["Spent in this period", found.spending_limit?.spent && money(found.spending_limit.spent)],
-  ["Resets", found.spending_limit?.resets && `${moment(found.spending_limit.resets)} UTC`], ["Version", count(found.version)],
-  ...Object.entries(found.metadata).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
-]), may("accounts", found.account) && h("p", { class: "tools" },
-  button("Change limits…", () => setLimits(found)), button("Spending limit…", () => setSpendingLimit(found))));
+function terms(found) {
+  const limits = found.spending_limits ?? [];
+  // The form for one limit also works while the cluster is below feature level 9.
+  const isSimple = limits.length < 2 && !limits[0]?.restore_released;
+  /** @type {[string, import("./dom.js").Child][]} */
+  const spending = limits.length === 0 ? [["Spending limit", "none"]] : limits.flatMap((limit) => [
+    ["Spending limit", spendingLimit(limit)], ["Spent in this period", money(limit.spent ?? "")], ["Resets", `${moment(limit.resets ?? "")} UTC`],
+  ]);
+  return card("Limits and state", facts([
+    ["State", badge(found.state === "open" ? "good" : "warning", found.state)],
+    ["Floor", found.floor === null ? "by the cluster's rule" : found.floor === "unlimited" ? "none" : money(found.floor)],
+    ["Ceiling", found.ceiling === null ? "none" : money(found.ceiling)], ...spending, ["Version", count(found.version)],
+    ...Object.entries(found.metadata).map(([key, value]) => /** @type {[string, Node]} */ ([key, given(value)])),
+  ]), may("accounts", found.account) && h("p", { class: "tools" }, button("Change limits…", () => setLimits(found)),
+    isSimple && button("Spending limit…", () => setSpendingLimit(found)), button("Limits by period…", () => setSpendingLimits(found))));
+}
 
 /** @type {import("./types.js").View} */
 export async function account(query) {
@@ -106,9 +113,9 @@ export async function account(query) {
   const [page, open, past, alike] = await Promise.all([
     get(`${accountPath(name)}/entries`, { currency, from, to, reference, order: "desc", limit: 50, cursor: query.get("cursor") }),
     get("v1/holds", { account: name, currency, limit: 10, cursor: query.get("holds") }),
-    at ? balanceAt(found, at) : null, get("v1/accounts", { prefix: found.account, limit: 100 }),
+    at ? balanceAt(found, at) : null, get("v1/accounts", { account: found.account }),
   ]);
-  const others = alike.accounts.filter((one) => one.account === found.account && one.currency !== currency);
+  const others = alike.accounts.filter((one) => one.currency !== currency);
   const example = { placeholder: "2026-12-31T23:59:59Z" };
   return [
     trail(name),

@@ -5,7 +5,7 @@ import { Problem, filledPage, get, may } from "./api.js";
 import { accountLink, address, banner, button, card, choice, facts, field, filters, given, h, heading, input, link, money, note, pager, table } from "./dom.js";
 import { count, words } from "./format.js";
 
-const filterNames = ["state", "currency", "balance_min", "balance_max"];
+const filterNames = ["pattern", "state", "currency", "balance_min", "balance_max"];
 
 /**
  * Links to the levels above a name.
@@ -18,7 +18,7 @@ export function trail(name) {
 }
 
 /**
- * Lists single accounts, whatever their depth, by their state or their balance.
+ * Lists single accounts, whatever their depth, by a pattern, their state or their balance.
  * @param {URLSearchParams} query @param {AbortSignal} signal
  */
 async function matching(query, signal) {
@@ -58,7 +58,9 @@ export async function accounts(query, signal) {
   const prefix = query.get("prefix") ?? "";
   /** @type {[import("./dom.js").Child[], {totals: import("./types.js").Total[]}]} */
   const [list, { totals }] = await Promise.all([
-    filterNames.some((name) => query.get(name)) ? matching(query, signal) : branches(query, prefix), get("v1/totals", { prefix }),
+    filterNames.some((name) => query.get(name)) ? matching(query, signal) : branches(query, prefix),
+    // The list reports an invalid pattern.
+    get("v1/totals", { prefix, pattern: query.get("pattern") }).catch((error) => error.body?.field === "pattern" ? { totals: [] } : Promise.reject(error)),
   ]);
   const text = (/** @type {string} */ label, /** @type {string} */ name) => field(label, input(name, query.get(name)));
   return [
@@ -69,6 +71,7 @@ export async function accounts(query, signal) {
     ]), "figures"),
     card("By name",
       filters("accounts", query, "Show", text("Names that begin with", "prefix"),
+        field("Pattern", input("pattern", query.get("pattern"), { placeholder: "customers/*/promo" })),
         field("State", choice("state", query.get("state"), ["open", "receive_only", "frozen", "closed"])),
         text("Currency", "currency"), text("Balance at least", "balance_min"), text("Balance at most", "balance_max")),
       ...list),

@@ -2,7 +2,7 @@
 
 import { Problem, accountPath, get, may, request } from "./api.js";
 import { address, banner, button, field, fill, form, given, h, input, note } from "./dom.js";
-import { grouped, minorUnits, shell, sum } from "./format.js";
+import { ambiguity, grouped, minorUnits, shell, sum } from "./format.js";
 import { cause, entryTable } from "./steps.js";
 
 /**
@@ -24,6 +24,9 @@ import { cause, entryTable } from "./steps.js";
 const options = { sender: "from", receiver: "to", transaction_id: "id", value_date: "date", timeout_seconds: "timeout-seconds", expected_version: "expected-version", unchanged_since: "unchanged-since", account: null, state: null,
   spending_limit: "spending-limit", expected_amount: "expected-amount", key: "metadata", value: null };
 
+/** The periods of spending limits. A form with several limits has a field with the name of each. */
+const periods = ["day", "week", "month", "year"];
+
 /**
  * What the API takes for the words of forms and commands.
  * @type {Record<string, boolean | null | undefined>}
@@ -34,9 +37,11 @@ const meanings = { "final=false": false, "floor=rule": null, "ceiling=none": nul
  * Turns the flat fields of a form into the body of a request.
  * @param {Record<string, string | number>} body
  */
-function meant({ spending_limit: limit, per, key, value: text = "", ...body }) {
+function meant({ spending_limit: limit, per, restore_released: restores, key, value: text = "", ...body }) {
+  const limits = periods.filter((name) => body[name]).map((name) => ({ amount: body[name], per: name, restore_released: restores === "true" }));
   return {
-    ...Object.fromEntries(Object.entries(body).map(([name, value]) =>
+    ...restores ? limits.length > 0 ? { spending_limits: limits } : { spending_limit: null } : {},
+    ...Object.fromEntries(Object.entries(body).filter(([name]) => !periods.includes(name)).map(([name, value]) =>
       [name, `${name}=${value}` in meanings ? meanings[`${name}=${value}`] : name === "timeout_seconds" ? Number(value) : value])),
     ...limit ? { spending_limit: limit === "none" ? null : { amount: limit, per } } : {},
     ...key ? { metadata: { [key]: text } } : {},
@@ -48,7 +53,9 @@ const newID = () => `console-${[...crypto.getRandomValues(new Uint8Array(12))]
 
 /** @param {Action} action @param {Record<string, string | number>} body */
 function commandLine({ command, subject }, body) {
-  const flags = Object.entries(body).flatMap(([name, value]) =>
+  const limits = periods.filter((name) => body[name]).map((name) => `--spending-limits=${name}=${body[name]}`);
+  const flags = Object.entries(body).filter(([name]) => !periods.includes(name)).flatMap(([name, value]) =>
+    name === "restore_released" ? limits.length === 0 ? ["--spending-limit=none"] : [...limits, ...value === "true" ? ["--restore-released"] : []] :
     options[name] === null || (name === "per" && body.spending_limit === "none") ? [] : name === "final" ? ["--not-final"]
       : [`--${options[name] ?? name}=${value}${name === "key" ? `=${body.value ?? ""}` : ""}`]);
   const argument = subject?.(/** @type {Record<string, string>} */ (body));
@@ -109,13 +116,10 @@ function ask(action) {
     if (answer instanceof Problem) return void fill(result, banner("bad", given(answer.message)));
     if (answer.status !== "applied") return void fill(result, cause(answer), ...warnings, note("This was a dry run: nothing is logged."));
     // The answer has the decimals of the currency.
-    const read = { ...answer, spending_limit: answer.spending_limit?.amount };
-    const vague = /** @type {const} */ (["amount", "floor", "ceiling", "spending_limit"])
-      .find((name) => /^-?[1-9]\d{0,2}\.\d{3}$/.test(typed[name]?.trim() ?? "") && !/\.\d{3}/.test(read[name] ?? ""));
-    if (vague) {
-      const text = typed[vague].trim();
-      return void fill(result, banner("bad", `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}.`));
-    }
+    const { amount, floor, ceiling, spending_limit: limit, spending_limits: limits = [] } = answer;
+    const read = { amount, floor, ceiling, spending_limit: limit?.amount, ...Object.fromEntries(limits.map((one) => [one.per, one.amount])) };
+    const [doubt] = Object.entries(read).flatMap(([name, value]) => !/\.\d{3}/.test(value ?? "") && ambiguity(typed[name]) || []);
+    if (doubt) return void fill(result, banner("bad", `${doubt}.`));
     const moved = answer.amount ? `, with ${grouped(answer.amount)} ${answer.currency}` : "";
     const effect = action.effect?.(answer);
     fill(result, banner("good", `It would be applied${moved}. Nothing is logged yet.`), effect && banner("warning", effect), ...warnings,
@@ -213,8 +217,18 @@ export const setLimits = ({ account, currency, floor, ceiling, version }) => ask
 export const setSpendingLimit = ({ account, currency, spending_limit: limit, version }) => ask({
   title: `Spending limit of ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, expected_version: version },
   fields: [required("An amount, or none", "spending_limit", limit?.amount ?? "none"),
-    field("Per (UTC)", h("select", { name: "per" }, ...["day", "week", "month"].map((per) => h("option", { selected: per === limit?.per }, per)))),
+    field("Per (UTC)", h("select", { name: "per" }, ...periods.map((per) => h("option", { selected: per === limit?.per }, per)))),
     note("A new amount keeps what was spent. A new period starts again at 0.")],
+  command: ["accounts", "set"], subject: () => account,
+});
+
+/** @param {import("./types.js").Account} account */
+export const setSpendingLimits = ({ account, currency, spending_limits: limits = [], version }) => ask({
+  title: `Spending limits of ${account}`, method: "PATCH", path: accountPath(account), fixed: { currency, expected_version: version },
+  fields: [...periods.map((per) => field(`Per ${per} (UTC)`, input(per, limits.find((one) => one.per === per)?.amount, { inputmode: "decimal", placeholder: "none" }))),
+    field("What a hold releases, for all these limits", h("select", { name: "restore_released" }, new Option("stays spent", "false"),
+      new Option("can be spent again", "true", false, limits.some((one) => one.restore_released)))),
+    note("A period that stays keeps what was spent. A new one starts at 0.")],
   command: ["accounts", "set"], subject: () => account,
 });
 

@@ -1,5 +1,7 @@
 // Requests to the node that served the page, with the user's key.
 
+import { ambiguity } from "./format.js";
+
 /** @typedef {Record<string, string | number | null | undefined>} Query */
 
 const keyName = "syncpay.key";
@@ -111,6 +113,12 @@ export const optional = (answer) => answer.catch((error) => {
  * @returns {Promise<any>}
  */
 export async function filledPage(name, query, limit, signal) {
+  const [doubt] = [query.amount, query.balance_min, query.balance_max].flatMap((typed) => ambiguity(String(typed)) ?? []);
+  if (doubt) {
+    /** @type {{currencies: {currency: string, decimals: number}[]}} */
+    const { currencies } = await get("v1/currencies", {}, signal);
+    if (currencies.some((one) => one.currency === query.currency && one.decimals < 3)) throw new Problem(400, { error: doubt });
+  }
   const items = [];
   let { cursor } = query;
   for (let count = 0; count < 10 && items.length < limit && (cursor || count === 0); count++) {

@@ -73,3 +73,12 @@ export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
  */
 export const shell = (parts) => parts
   .map((part) => /^[\w@%+=:,./-]+$/.test(part) ? part : `'${part.replace(/'/g, "'\\''")}'`).join(" ");
+
+/**
+ * The complaint about a typed amount whose point may separate thousands, or else null.
+ * @param {string | undefined | null} typed
+ */
+export function ambiguity(typed) {
+  const text = typed?.trim() ?? "";
+  return /^-?[1-9]\d{0,2}\.\d{3}$/.test(text) ? `${text} is ambiguous. Write ${text.replace(".", "")}, or ${Number(text)}` : null;
+}

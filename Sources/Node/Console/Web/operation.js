@@ -26,8 +26,14 @@ function time({ corrected, bound, node, status, reference }) {
  * What a check demands.
  * @param {import("./types.js").Step} step
  */
-const conditions = (step) => Object.entries(step).filter(([name]) => /^entry_count$|_m(in|ax)$/.test(name))
+const conditions = (step) => Object.entries(step).filter(([name]) => /^entry_count$|^(balance|available)_m(in|ax)$/.test(name))
   .map(([name, value]) => `, ${words(name)} ${value}`).join("");
+
+/**
+ * What a leg asked for, if it shares its group's total.
+ * @param {import("./types.js").Step} step
+ */
+const share = ({ rest, amount_max: cap }) => rest && h("small", { class: "aside" }, " takes the rest", cap && ", up to ", cap && money(cap));
 
 /** @param {Operation} shown @param {Part[]} own */
 const members = ({ operations = [], transaction_id: id }, own) =>
@@ -36,7 +42,7 @@ const members = ({ operations = [], transaction_id: id }, own) =>
     const rest = part && may("pay", step.receiver) && refundable(part);
     return [
       String(member), step.hidden ? "hidden" : words(step.type),
-      step.hidden ? "It concerns only other accounts" : h("span", {}, parties(step), conditions(step), step.force && " ", step.force && forced()),
+      step.hidden ? "It concerns only other accounts" : h("span", {}, parties(step), conditions(step), share(step), step.force && " ", step.force && forced()),
       step.reference && given(step.reference), original && operationLink(original), step.amount && money(step.amount, step.currency),
       h("span", { class: "tools" }, ...part?.now ? holdButtons(part.now) : [], rest && button("Refund…", () => refund(id, member, rest))),
     ];
@@ -90,11 +96,14 @@ export async function operation(query, signal) {
         [shown.type === "adjust_hold" ? "New total" : "Amount", shown.amount && money(shown.amount, currency)], ["From", named(shown.sender)], ["To", named(shown.receiver)],
         ["Account", named(shown.account)], ["Currency", !shown.amount && currency], ["State", shown.state],
         ["Floor", shown.floor], ["Ceiling", shown.ceiling], ["Steps", shown.operations && count(shown.operations.length)],
+        ["Shared total", shown.total && money(shown.total, shown.operations?.find((step) => step.rest)?.currency)],
         [shown.hold ? "Its hold" : "Its payment", original && operationLink(original)],
         ["The rest of the hold", shown.type === "capture" && (shown.final ? "is released" : "stays reserved")],
         ["Limits", shown.force && forced()], ["New timeout", shown.type === "adjust_hold" && !!shown.timeout_seconds && duration(shown.timeout_seconds)],
         ["Expected total", shown.expected_amount && money(shown.expected_amount)],
         ["Spending limit", "spending_limit" in shown && spendingLimit(shown.spending_limit)],
+        ["Spending limits", shown.spending_limits && (shown.spending_limits.length === 0 ? "none"
+          : h("span", {}, ...shown.spending_limits.map((limit) => h("div", {}, spendingLimit(limit)))))],
         ["Annotated operation", shown.operation && operationLink(shown.operation)],
         ["Value date", shown.value_date], ["Closed through", shown.through], ["Zone", shown.zone],
         ["Reference", shown.reference && given(shown.reference)],

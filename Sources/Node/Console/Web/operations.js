@@ -41,12 +41,14 @@ const rows = (operation) => stepsOf(operation).filter((step) => !step.hidden).ma
     operation.event.sequence, `${timeOf(operation).replace(" ", "T")}Z`, operation.transaction_id, step.type, operation.status, operation.code,
     step.sender ?? step.account, step.receiver, step.amount, step.currency, step.reference ?? operation.reference, originalOf(step) ?? step.operation,
     operation.value_date, Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : "", operation.principal, step.force ? "true" : "",
+    operation.annotations && JSON.stringify(operation.annotations), operation.annotations_truncated ? "true" : "",
+    operation.total, step.rest ? "true" : "", step.amount_max,
   ].map(cell).join(",");
 });
 
 /** @param {import("./api.js").Query} filter @param {HTMLElement} remark @param {AbortSignal} signal */
 async function download(filter, remark, signal) {
-  const lines = ["sequence,time,transaction_id,type,status,code,sender,receiver,amount,currency,reference,original,value_date,metadata,principal,force"];
+  const lines = ["sequence,time,transaction_id,type,status,code,sender,receiver,amount,currency,reference,original,value_date,metadata,principal,force,annotations,annotations_truncated,total,rest,amount_max"];
   let [cursor, total] = [/** @type {?string} */ (null), 0];
   try {
     do {

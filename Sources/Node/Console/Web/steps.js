@@ -70,7 +70,8 @@ export function change({ type, amount, force }, held) {
 }
 
 /** @param {import("./tables.js").SpendingLimit | null | undefined} limit */
-export const spendingLimit = (limit) => limit ? h("span", {}, money(limit.amount), ` per ${limit.per}`) : "none";
+export const spendingLimit = (limit) => limit ? h("span", {}, money(limit.amount), ` per ${limit.per}`,
+  limit.restore_released && h("small", { class: "aside" }, " less what holds release")) : "none";
 
 export const forced = () => badge("warning", "forced");
 

@@ -13,7 +13,8 @@
  *   currency?: string, reference?: string, metadata?: Record<string, string>, hold?: string,
  *   payment?: string, member?: number, state?: string, floor?: ?string, ceiling?: ?string,
  *   final?: boolean, force?: boolean, timeout_seconds?: ?number, hidden?: boolean, operation?: string,
- *   expected_amount?: string, spending_limit?: ?import("./tables.js").SpendingLimit}} Step
+ *   expected_amount?: string, spending_limit?: ?import("./tables.js").SpendingLimit,
+ *   spending_limits?: import("./tables.js").SpendingLimit[], total?: string, rest?: boolean, amount_max?: string}} Step
  * @typedef {Step & {transaction_id: string, status: string, code: string, error?: string,
  *   duplicate: boolean, principal?: string, event: {sequence: number, stamp: Stamp},
  *   entries?: Entry[], operations?: Step[], refunded?: string, value_date?: string, through?: string, zone?: string,
