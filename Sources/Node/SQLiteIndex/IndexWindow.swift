@@ -28,6 +28,8 @@ package struct IndexWindow: Sendable {
     var steps: Range<Int> = 0..<0
     /// The hashes of a group's own texts.
     var groupTexts: Range<Int> = 0..<0
+    /// The group's total, if captures or refunds share it. Only their steps have its currency.
+    var total: DecimalAmount?
     /// The results have no step for a plain payment, so this is taken from its record.
     var plain: (sender: RecordRange, receiver: RecordRange, currency: Currency, units: Int64)?
     var outcome: Outcome = .retry
@@ -180,6 +182,7 @@ package struct IndexWindow: Sendable {
   {
     let (firstTerm, firstLeg) = (hasher.count, legs.count)
     var (holds, isDecoded) = ([(member: UInt8?, texts: Range<Int>)](), false)
+    var total: DecimalAmount?
     let view: OperationView = try OperationView(kind, body: body, in: bytes) { step in
       stepCount += step.countMax
       guard let type = step.action.moneyKind else { return isDecoded = true }
@@ -187,11 +190,12 @@ package struct IndexWindow: Sendable {
       if kind == .group { hasher.addType(type, isLeg: true) }
       let texts: Range<Int> = hasher.addTexts(step.reference, step.metadata, in: bytes)
       if step.original.isEmpty {
-        hasher.addTransfer(
-          step.sender, step.receiver, step.currency,
-          amount: step.exactUnits, in: bytes)
+        let amount: Int128? =
+          step.rest == nil ? step.exactUnits : step.total(in: bytes).minorUnits(of: step.currency)
+        hasher.addTransfer(step.sender, step.receiver, step.currency, amount: amount, in: bytes)
         if type == .hold { holds.append((step.member, texts)) }
       } else {
+        if step.rest != nil { total = step.total(in: bytes) }
         hasher.addOriginal(step.original, in: bytes)
         legs.append(Leg(name: StepName(step, in: bytes), role: .reference(endsHold: step.isFinal)))
       }
@@ -212,7 +216,7 @@ package struct IndexWindow: Sendable {
       Operation(
         sequence: end, time: view.stamp.correctedNanoseconds, valueDate: view.valueDate,
         batch: batches.count - 1, terms: firstTerm..<hasher.count, legs: firstLeg..<legs.count,
-        groupTexts: texts))
+        groupTexts: texts, total: total))
   }
 }
 

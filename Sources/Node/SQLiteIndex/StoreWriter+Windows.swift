@@ -67,6 +67,9 @@ extension StoreWriter {
         rows.add(SearchTerm.hash(amount: step.statedUnits, seed: seed))
         // The records of captures, voids and refunds do not name their accounts.
         guard step.type != .payment, step.type != .hold else { continue }
+        if let units = one.total?.minorUnits(of: accounts.keys[sender].currency) {
+          rows.add(SearchTerm.hash(amount: units, seed: seed))
+        }
         for hash in accounts.terms[sender].hashes { rows.add(hash) }
         for hash in accounts.terms[receiver].hashes { rows.add(hash) }
       }

@@ -104,6 +104,21 @@ extension DecidedOperation {
     }
   }
 
+  /// The group's total in the currency of each leg that shares it, as far as that is known.
+  private var totals: [SearchTerm] {
+    guard let total = operation.content.total else { return [] }
+    let legs: [any OperationContent] = operation.members
+    let senders: [(member: Int?, sender: AccountKey?)] =
+      legs.indices.map { ($0, legs[$0].transfer?.sender) }
+      + entries.map { ($0.entry.step?.member, $0.sender) } + attempts.map { ($0.member, $0.sender) }
+    return senders.compactMap { member, sender in
+      guard let member, legs[member].rest != nil, let currency = sender?.currency else {
+        return nil
+      }
+      return total.minorUnits(of: currency).map { SearchTerm(amount: $0, currency) }
+    }
+  }
+
   /// Calls `take` with each search term, perhaps several times. The index, the node's check of its
   /// hits and the audit all get their terms here.
   package func forEachTerm(
@@ -123,6 +138,7 @@ extension DecidedOperation {
       guard member.map(sight.hiddenMembers.contains) != true else { return }
       take(SearchTerm(amount: units, currency))
     }
+    if sight.hiddenMembers.isEmpty { for term in totals { take(term) } }
     if operation.isGroup { SearchTerm.forEachText(of: operation.content, take) }
     for (place, member) in operation.members.enumerated()
     where !sight.hiddenMembers.contains(place) {
