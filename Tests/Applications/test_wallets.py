@@ -1,6 +1,7 @@
 """Totals that legs share, and several spending limits, on real nodes and through every client."""
 
 import json
+import subprocess
 
 import syncpay
 from conftest import BIN, ROOT, group, operate, payment, run, swift_program
@@ -18,6 +19,11 @@ def feed(http):
 
 def taken(answer):
     return [leg.get("amount") for leg in answer["operations"]]
+
+
+def with_amount(http, amount):
+    found = http.get(f"/v1/operations?currency=USD&amount={amount}").json()["operations"]
+    return [one["transaction_id"] for one in found]
 
 
 def test_every_output_has_what_each_leg_took(start, database, relay, tmp_path):
@@ -66,6 +72,30 @@ def test_only_a_reader_of_every_leg_sees_the_total(guarded):
         assert (taken(answer), "total" in answer) == (["30.00", None], False)
     shop = secured.client("shop", "read:events=shop")
     assert shop.get("/v1/operations/order").json()["total"] == "80.00"
+    assert (with_amount(issuer, 80), with_amount(shop, 80)) == ([], ["order"])
+
+
+def test_a_search_finds_a_group_by_its_total(start):
+    http = start(1).http()
+    back = [{"type": "refund", "payment": "order", "member": n, "amount": "rest"} for n in (1, 0)]
+    requests = [
+        ORDER,
+        group(*back, total="60", transaction_id="back"),
+        group(*back, total="61", transaction_id="too-much"),
+        group(*LEGS, total="500", transaction_id="too-dear"),
+    ]
+    operate(http, [*FUNDS, *requests])
+    for request in requests:
+        assert with_amount(http, request["total"]) == [request["transaction_id"]]
+
+
+def test_a_partial_refund_without_a_leg_does_not_blame_permissions(guarded):
+    secured = guarded()
+    operate(secured.client("whole", "pay", "accounts"), [*FUNDS, ORDER])
+    refund = {"type": "refund", "payment": "order", "amount": "1"}
+    [said] = map(json.dumps, operate(secured.client("shop", "pay=shop"), [refund]))
+    assert "must name one of its legs" in said
+    assert "permission" not in said
 
 
 def test_the_node_checks_a_total_against_its_maximum(start):
@@ -213,3 +243,16 @@ def test_the_commands(start, tmp_path):
     cluster.restart()
     made("void", "order", "--member=1")
     assert spent() == ["0.00"] * 2
+
+
+def test_the_commands_refuse_what_is_ambiguous(start, tmp_path):
+    cluster = start(1)
+    (tmp_path / "order.json").write_text(json.dumps(ORDER))
+    for words, message in (
+        (["group", "--file", tmp_path / "order.json", "--total=8"], "differs from the file's"),
+        (["accounts", "open", "a", "--spending-limits=day=5,month=40"], "once for each limit"),
+    ):
+        command = [f"{BIN}/syncpay", *words, f"--node={cluster.urls[0]}"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert (done.returncode, message in done.stderr) == (64, True), done.stderr
+    assert feed(cluster.http()) == []

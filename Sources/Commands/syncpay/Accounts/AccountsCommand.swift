@@ -93,9 +93,11 @@ struct AccountLimits: ParsableArguments {
       per.map { limit(amount, per: $0) } ?? .null
     }
     let all: [JSONDocument] = try spendingLimits.map { text in
-      let parts: [String] = text.split(separator: "=", maxSplits: 1).map(String.init)
+      let parts: [String] = text.split(separator: "=").map(String.init)
       guard parts.count == 2 else {
-        throw ValidationError("--spending-limits must be PERIOD=AMOUNT; it is '\(text.printable)'.")
+        throw ValidationError(
+          "--spending-limits must be PERIOD=AMOUNT, once for each limit; it is '\(text.printable)'."
+        )
       }
       return limit(parts[1], per: parts[0])
     }

@@ -61,7 +61,12 @@ struct GroupCommand: OperatorCommand {
 
   func perform() async throws {
     var body = try file.map(read) ?? ["operations": .array(try pay.map(payment))]
-    if let total { body = body.setting(["total"], to: .string(total)) }
+    if let total {
+      guard body["total"].map({ $0 == .null || $0.cell == total }) ?? true else {
+        throw ValidationError("--total differs from the file's total; specify only one.")
+      }
+      body = body.setting(["total"], to: .string(total))
+    }
     if let reference { body = body.setting(["reference"], to: .string(reference)) }
     if let pairs = try JSONDocument(metadata: metadata) {
       body = body.setting(["metadata"], to: pairs)

@@ -160,7 +160,7 @@ package struct Rejection: Error, Hashable, Sendable {
     case .versionDiffers, .checkFailed, .amountChanged: "read it again"
     case .paymentUnknown where hints.contains(.groupWithoutLeg):
       "specify member, or omit the amount to refund the whole group"
-    case .totalNotReached: "add money to a source, or add a leg"
+    case .totalNotReached: "lower it, add a leg, or fund a source"
     case .holdUnknown, .paymentUnknown: "for a leg of a group, also specify member"
     case .holdCaptured: "refund the capture, or make a new hold"
     case .holdVoided, .holdExpired: "make a new hold, or force a capture with an amount"
@@ -223,7 +223,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .aboveHold: ("amount", "the amount is more than remains of the hold")
     case .belowCaptured: ("amount", "the new total must be more than was captured")
     case .paymentUnknown: ("payment", "no applied payment or capture has this id")
-    case .aboveRefundable: ("amount", "the amount is more than remains to be refunded")
+    case .aboveRefundable:
+      ("amount", "the amount is more than remains to be refunded, or nothing remains")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
     case .holdsOpen: ("state", "only an account without open holds can be closed")
     case .checkFailed: (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")

@@ -117,7 +117,10 @@ package enum SpendingChange: Hashable, Sendable {
 
   /// Describes the change for display.
   func words(in currency: Currency) -> [String] {
-    limits.isEmpty ? ["no spending limit"] : limits.map { $0.text(in: currency) }
+    guard !limits.isEmpty else { return ["no spending limit"] }
+    let texts: [String] = limits.map { $0.text(in: currency) }
+    guard case .all = self else { return texts }
+    return texts + ["no other spending limit"]
   }
 
   func write(to json: inout JSONWriter, _ currency: Currency, as style: AmountStyle) {

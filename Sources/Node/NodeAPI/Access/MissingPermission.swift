@@ -25,7 +25,9 @@ extension NodeResources {
 extension DecidedOperation {
   /// The leg whose reference was rejected as unknown, if its client had limited permissions.
   fileprivate var unknownLeg: (any OperationContent)? {
-    guard let rejection, rejection.isOfUnknownReference, operation.scope != nil else { return nil }
+    guard let rejection, rejection.isOfUnknownReference, operation.scope != nil,
+      !rejection.hints.contains(.groupWithoutLeg)
+    else { return nil }
     return operation.members.dropFirst(rejection.member ?? 0).first
   }
 
