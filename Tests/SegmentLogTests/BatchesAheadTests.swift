@@ -46,7 +46,48 @@ import Testing
     } catch {
       walk.fault = "\(error)"
     }
+    #expect(try walkInRuns(file) == walk)
     return walk
+  }
+
+  private static func walkInRuns(_ file: [UInt8]) throws -> Walk {
+    let start = SegmentSummary(header: try SegmentHeader.decode(file.span.bytes), lastTerm: .zero)
+    var walker = SegmentWalker(after: start, aheadCountMax: 1)
+    var walk = Walk()
+    do throws(SegmentFault) {
+      while true {
+        let offset = walker.offset
+        if let run = walker.nextRun(in: file.span.bytes) {
+          let batches = run.batches(in: file.span.bytes.extracting(droppingFirst: offset))
+          #expect(batches.flatMap(\.bytes) == Array(file[offset..<walker.offset]))
+          walk.records += batches.map(\.records)
+          walk.leaves += batches.map(\.leaves)
+          continue
+        }
+        guard case .batch = try walker.next(in: file.span.bytes) else { break }
+        walk.records.append(walker.withRecords { $0.withUnsafeBytes { Array($0) } })
+        walk.leaves.append(walker.leaves)
+      }
+    } catch {
+      walk.fault = "\(error)"
+    }
+    return walk
+  }
+
+  @Test func `a chain of small batches ends at its limit, and before a batch of another log`() {
+    var leader = SampleLeader()
+    var other = SampleLeader()
+    let batches = (0..<70).map { leader.batch([UInt8](repeating: $0, count: 20), count: 1) }
+    let others = (1..<70).map { other.batch([UInt8](repeating: $0, count: 20), count: 1) }
+    let whole = batches.flatMap(\.bytes)
+    var opener = BatchOpener()
+    for (limit, count) in [(1, 1), (9, 9), (1_000, BatchRun.countMax)] {
+      let run = opener.openChain(at: 0, in: whole.span.bytes, countMax: limit)
+      #expect(run?.records == batches[..<count].flatMap(\.records))
+    }
+    let mixed = (batches[..<5] + others[5...]).flatMap(\.bytes)
+    let run = opener.openChain(at: 0, in: mixed.span.bytes, countMax: 64)
+    #expect(run?.headers == batches[..<5].map(\.header))
   }
 
   @Test(arguments: [2, 3, 8, 16], [1, 2, 3] as [UInt64])

@@ -53,7 +53,9 @@ extension AgreedLog {
   ) throws(AuditError) -> Bool {
     var outcomes: [Outcome] = []
     var isWhole: Bool = true
-    try forEachBatch(from: first, through: last) { header, records throws(AuditError) in
+    try forEachBatch(from: first, through: last) {
+      ledger.state.decodeAhead($0)
+    } _: { header, records throws(AuditError) in
       isWhole = (try? ledger.apply(header, records, &outcomes)) != nil
       guard isWhole else { return .stop }
       return try wanted.visit(header, records, outcomes, ledger.state, with: visit)

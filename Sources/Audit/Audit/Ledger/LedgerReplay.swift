@@ -61,7 +61,9 @@ extension AgreedLog {
     var ledger: ReplayedLedger = ReplayedLedger(
       LedgerState(for: base.lastSequence.rawValue, of: history(past), in: files, isPartial: true))
     var outcomes: [Outcome] = []
-    try forEachBatch(through: index) { header, records throws(AuditError) in
+    try forEachBatch(through: index) {
+      ledger.state.decodeAhead($0)
+    } _: { header, records throws(AuditError) in
       try ledger.apply(header, records, &outcomes)
       return .proceed
     }
@@ -86,7 +88,9 @@ extension AgreedLog {
     while true {
       ledger.state.listing = listing
       do throws(AuditError) {
-        try forEachBatch(through: limit) { header, records throws(AuditError) in
+        try forEachBatch(through: limit) {
+          ledger.state.decodeAhead($0)
+        } _: { header, records throws(AuditError) in
           try ledger.apply(header, records, &outcomes)
           guard header.index > visited else { return .proceed }
           visited = header.index

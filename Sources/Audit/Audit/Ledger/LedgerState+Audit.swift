@@ -63,6 +63,18 @@ extension LedgerState {
   }
 }
 
+extension LedgerState {
+  /// Decodes the batches that are applied next.
+  mutating func decodeAhead(_ run: BatchRun) {
+    beginRun()
+    run.forEach { header, records in
+      addToRun(
+        first: header.firstSequence, count: header.count, records: records, batchHash: header.hash)
+      return true
+    }
+  }
+}
+
 extension SealedTransactions {
   /// Reads the payments before `last`, the first event of the last segment in `directory`.
   /// Precondition: the part that they are read from has been verified.

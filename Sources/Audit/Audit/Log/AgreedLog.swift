@@ -263,6 +263,14 @@ package final class AgreedLog<Files: LogFileSystem> {
     from first: LogIndex = .zero, through limit: LogIndex,
     _ body: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
   ) throws(AuditError) {
+    try forEachBatch(from: first, through: limit, expecting: { _ in }, body)
+  }
+
+  /// The same. `expect` gets each run of batches before `body` gets the first of them.
+  func forEachBatch(
+    from first: LogIndex = .zero, through limit: LogIndex, expecting expect: (BatchRun) -> Void,
+    _ body: (BatchHeader, borrowing RawSpan) throws(AuditError) -> VisitAction
+  ) throws(AuditError) {
     let last = min(limit, base.lastIndex)
     meter.begin(total: base.byteCount(through: last) - base.byteCount(through: min(first, last)))
     let batches = OpenedBatches(base, from: first, through: last)
@@ -271,14 +279,16 @@ package final class AgreedLog<Files: LogFileSystem> {
     defer {
       if isSkimmed, reached > .zero { readBatches.append(max(first, base.firstIndex)...reached) }
     }
-    try opened.forEach { batch throws(AuditError) in
-      reached = batch.index
-      guard let header = batch.header else {
-        // Damaged in the base: it is read from another log.
-        return try withBatch(batch.index, body) == .proceed
+    try opened.forEach { next throws(AuditError) in
+      reached = next.index
+      // A batch that is damaged in the base is read from another log.
+      guard let run = next.run else { return try withBatch(next.index, body) == .proceed }
+      meter.advance(by: UInt64(run.byteCount))
+      expect(run)
+      return try run.forEach { header, records throws(AuditError) in
+        reached = header.index
+        return try body(header, records) == .proceed
       }
-      meter.advance(by: UInt64(header.batchByteCount))
-      return try body(header, batch.records.span.bytes) == .proceed
     }
   }
 

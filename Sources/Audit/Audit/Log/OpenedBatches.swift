@@ -1,11 +1,10 @@
 import Bytes
 import SegmentLog
 
-/// A batch of a log with its records. Without a header if it is damaged.
-struct OpenedBatch: Sendable {
+/// The batches of a log from an index on. There are none if the batch at that index is damaged.
+struct OpenedRun: Sendable {
   let index: LogIndex
-  let header: BatchHeader?
-  let records: [UInt8]
+  let run: BatchRun?
 }
 
 /// Opens the batches of one log one after the other, ahead of the report that reads them.
@@ -22,17 +21,35 @@ final class OpenedBatches {
     index = max(first, log.firstIndex)
   }
 
-  /// The next batch and its size in memory; nil after the last one.
-  func next() -> (element: OpenedBatch, byteCount: Int)? {
+  /// The next batches and their size in memory; nil after the last one.
+  func next() -> (element: OpenedRun, byteCount: Int)? {
     guard index <= last else { return nil }
-    let place = log.place(index)
-    if let place { part.extend(to: place.offset, of: log.segments[place.segment]) }
-    var records: [UInt8] = []
-    let header = place.flatMap { log.open($0, with: &opener, into: &records) }
-    defer { index = index.next }
-    return (
-      OpenedBatch(index: index, header: header, records: records),
-      BatchHeader.byteCount + records.count
-    )
+    let opened = OpenedRun(index: index, run: log.place(index).flatMap(open))
+    index = LogIndex(index.rawValue + UInt64(opened.run?.headers.count ?? 1))
+    return (opened, opened.run?.heldByteCount ?? BatchHeader.byteCount)
   }
+
+  private func open(_ place: BatchPlace) -> BatchRun? {
+    let segment: ScannedSegment = log.segments[place.segment]
+    part.extend(to: place.offset, of: segment)
+    let range = place.offset..<min(place.offset + BatchRun.byteCountMax, segment.bytes.byteCount)
+    let countMax = Int(clamping: last.rawValue - index.rawValue + 1)
+    let run: BatchRun? = segment.bytes.withBytes(needing: range) {
+      opener.openChain(
+        at: place.offset, in: $0.extracting(first: range.upperBound), countMax: countMax)
+    }
+    // The hash of the last batch covers those before it.
+    if let run, case let end = LogIndex(index.rawValue + UInt64(run.headers.count) - 1),
+      run.headers.last?.hash == log.place(end)?.hash
+    {
+      return run
+    }
+    var records: [UInt8] = []
+    return log.open(place, with: &opener, into: &records).map { BatchRun($0, records: records) }
+  }
+}
+
+extension BatchRun {
+  /// About the bytes that the run takes in memory.
+  var heldByteCount: Int { headers.count * BatchHeader.byteCount + records.count }
 }

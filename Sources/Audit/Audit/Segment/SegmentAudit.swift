@@ -128,13 +128,7 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     let checker = SegmentChecker(
       segment, directory: directory, after: segment.footer?.evidence.tree.before ?? claims?.tree,
       marking: request.marking)
-    while let batch = checker.next() {
-      if batch.header.index <= limit { try replay(batch) }
-      guard tables[.clocks] != nil else { continue }
-      // The ledger reports a record that cannot be decoded.
-      let records = batch.records
-      try? clocks?.take(batch.header, records.span.bytes)
-    }
+    while let checked = checker.next() { try read(checked, replayingThrough: limit) }
     let check = checker.check
     guard var ledger = ledger.take() else { return .read(check, nil) }
     var replay = lastReplayed?.index == check.summary.lastIndex ? ledger.end(check) : ledger.replay
@@ -147,16 +141,30 @@ package struct SegmentAudit<FileSystem: LogFileSystem>: ~Copyable {
     return .read(check, replay.isContradicted ? nil : replay)
   }
 
-  private mutating func replay(_ batch: CheckedBatch) throws(AuditError) {
+  private mutating func read(_ checked: CheckedRun, replayingThrough limit: LogIndex)
+    throws(AuditError)
+  {
+    ledger?.expect(checked.run)
+    try checked.forEach { header, records, offset throws(AuditError) in
+      if header.index <= limit { try replay(header, records, at: offset) }
+      guard tables[.clocks] != nil else { return }
+      // The ledger reports a record that cannot be decoded.
+      try? clocks?.take(header, records)
+    }
+  }
+
+  private mutating func replay(
+    _ header: BatchHeader, _ records: borrowing RawSpan, at offset: UInt64
+  ) throws(AuditError) {
     guard var check = ledger.take() else { return }
-    do { try check.apply(batch) } catch { throw AuditError(error, directory: directory) }
+    do { try check.apply(header, records, at: offset) } catch {
+      throw AuditError(error, directory: directory)
+    }
     if check.replay.fault == nil {
-      lastReplayed = batch.header
+      lastReplayed = header
       if check.state.listing == .all {
-        let (rows, records) = (
-          EventRows(operations: tables[.operations], entries: tables[.entries]), batch.records
-        )
-        rows.take(batch.header, records.span.bytes, check.outcomes, check.state)
+        let rows = EventRows(operations: tables[.operations], entries: tables[.entries])
+        rows.take(header, records, check.outcomes, check.state)
       }
     }
     ledger = consume check

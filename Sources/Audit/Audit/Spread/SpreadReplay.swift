@@ -98,11 +98,12 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
       segment, directory: directory, after: segment.footer?.evidence.tree.before ?? claims.tree,
       marking: marking)
     var unread = UInt64(segment.bytes.byteCount)
-    while let batch = checker.next() {
-      try ledger.apply(batch)
+    while let checked = checker.next() {
+      ledger.expect(checked.run)
+      try checked.forEach { try ledger.apply($0, $1, at: $2) }
       guard ledger.replay.fault == nil, !hasGivenUp.load(ordering: .relaxed) else { return false }
-      meter.advance(by: UInt64(batch.header.batchByteCount))
-      unread -= UInt64(batch.header.batchByteCount)
+      meter.advance(by: UInt64(checked.run.byteCount))
+      unread -= UInt64(checked.run.byteCount)
     }
     meter.advance(by: unread)
     let check = checker.check

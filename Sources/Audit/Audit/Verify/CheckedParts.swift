@@ -2,18 +2,30 @@ import Bytes
 import Evidence
 import SegmentLog
 
-/// A batch whose bytes, hash and place in its segment are verified.
-struct CheckedBatch: Sendable {
-  let header: BatchHeader
-  /// Byte offset of the header in the file.
+/// Batches whose bytes, hashes and places in their segment are verified.
+struct CheckedRun: Sendable {
+  let run: BatchRun
+  /// Byte offset of the first header in the file.
   let offset: UInt64
-  let records: [UInt8]
+
+  /// Calls `body` with the header, the records and the offset of each batch.
+  @inline(__always)
+  func forEach<E: Error>(
+    _ body: (borrowing BatchHeader, borrowing RawSpan, UInt64) throws(E) -> Void
+  ) throws(E) {
+    var next: UInt64 = offset
+    try run.forEach { header, records throws(E) in
+      try body(header, records, next)
+      next += UInt64(header.batchByteCount)
+      return true
+    }
+  }
 }
 
 /// A step through a log. A segment is a `start`, its whole batches, and an `end`.
 enum CheckedPart: Sendable {
   case start(ScannedSegment)
-  case batch(CheckedBatch)
+  case batches(CheckedRun)
   indirect case end(SegmentCheck)
   /// A segment that could not be opened.
   indirect case unread(SegmentResult)
@@ -44,9 +56,9 @@ final class CheckedParts<FileSystem: LogFileSystem> {
   /// The next part and about the bytes that it takes; nil after the last one.
   func next() -> (element: CheckedPart, byteCount: Int)? {
     guard let current else { return open() }
-    if let batch = current.next() {
-      meter.advance(by: UInt64(batch.header.batchByteCount))
-      return (.batch(batch), BatchHeader.byteCount + batch.records.count)
+    if let checked = current.next() {
+      meter.advance(by: UInt64(checked.run.byteCount))
+      return (.batches(checked), checked.run.heldByteCount)
     }
     let check = current.check
     (self.current, edge) = (nil, check.tree?.after)

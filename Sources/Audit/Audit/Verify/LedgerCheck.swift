@@ -120,23 +120,29 @@ struct LedgerCheck: ~Copyable {
       expectedCount: Int(min(footer.totals.eventCount, countMax)))
   }
 
-  /// Applies the next batch of the current segment. Does nothing after a fault.
-  mutating func apply(_ batch: CheckedBatch) throws(LogError) {
+  /// Decodes the batches that are applied next.
+  mutating func expect(_ run: BatchRun) { state.decodeAhead(run) }
+
+  /// Applies the next batch of the current segment, which begins at `offset`. Does nothing after a
+  /// fault.
+  mutating func apply(
+    _ header: borrowing BatchHeader, _ records: borrowing RawSpan, at offset: UInt64
+  ) throws(LogError) {
     guard replay.fault == nil else { return }
-    let (index, current) = (batch.header.index, applied.count - 1)
+    let (index, current) = (header.index, applied.count - 1)
     let markCount: UInt32 = state.cluster.restores.count
     let reason: String?
     do throws(LedgerError) {
-      reason = try apply(batch.header, batch.records.span.bytes)
+      reason = try apply(header, records)
     } catch .mustReadFiles {
       replay.fault = try rebuildWithAllIDs()
-      return try apply(batch)
+      return try apply(header, records, at: offset)
     } catch {
       replay.isNewer = error.newerReason != nil
       reason = error.newerReason ?? error.sentence
     }
     if let reason {
-      replay.fault = fault(in: applied[current].segment, at: batch.offset, index, reason)
+      replay.fault = fault(in: applied[current].segment, at: offset, index, reason)
       return
     }
     applied[current].last = index

@@ -71,14 +71,14 @@ final class SegmentChecker {
     }
   }
 
-  /// The next batch; nil at the segment's end or at its first fault.
-  func next() -> CheckedBatch? {
+  /// The next batches; nil at the segment's end or at its first fault.
+  func next() -> CheckedRun? {
     let offset = iterator.summary.byteCount
-    var records: [UInt8] = []
     do throws(LogError) {
-      if let header = try iterator.next(into: &records) {
-        note(header, at: Int(offset))
-        return CheckedBatch(header: header, offset: offset, records: records)
+      if let run = try iterator.nextRun() {
+        let checked = CheckedRun(run: run, offset: offset)
+        note(checked)
+        return checked
       }
     } catch {
       check.fault = LogFault(error, directory: directory)
@@ -95,18 +95,23 @@ final class SegmentChecker {
     pendingLeaves.removeAll(keepingCapacity: true)
   }
 
-  private func note(_ header: BatchHeader, at offset: Int) {
-    let segment = check.segment
-    part.extend(to: offset + header.batchByteCount, of: segment)
-    pendingLeaves += iterator.leaves
-    if pendingLeaves.count >= 512 { addPendingLeaves() }
-    if check.firstTerm == nil { check.firstTerm = header.term }
-    check.places.append(
-      BatchPlace(header, segment: 0, offset: offset), byteCount: header.batchByteCount, in: segment)
-    if marking.contains(header.index) {
+  private func note(_ checked: CheckedRun) {
+    let (segment, leaves) = (check.segment, checked.run.leaves)
+    part.extend(to: Int(checked.offset) + checked.run.byteCount, of: segment)
+    if check.firstTerm == nil { check.firstTerm = checked.run.headers[0].term }
+    var (added, end): (Int, Int) = (0, 0)
+    checked.forEach { header, _, offset in
+      check.places.append(
+        BatchPlace(header, segment: 0, offset: Int(offset)), byteCount: header.batchByteCount,
+        in: segment)
+      end += header.count
+      guard marking.contains(header.index) else { return }
+      pendingLeaves += leaves[exchange(&added, with: end)..<end]
       addPendingLeaves()
       check.marks[header.index] = CheckpointMark(
         hash: header.hash, lastSequence: header.lastSequence, root: tree?.frontier.root)
     }
+    pendingLeaves += leaves[added...]
+    if pendingLeaves.count >= 512 { addPendingLeaves() }
   }
 }

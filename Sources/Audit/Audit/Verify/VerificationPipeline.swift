@@ -63,10 +63,13 @@ final class VerificationPipeline<FileSystem: LogFileSystem> {
     case .start(let segment):
       ledger?.begin(segment)
       keys = collectsKeys && segment.footer != nil ? SegmentKeys(segment.header, .payments) : nil
-    case .batch(let batch):
-      try ledger?.apply(batch)
-      // Records that cannot be read have no index.
-      if keys?.append(batch.records.span.bytes, of: batch.header) == false { keys = nil }
+    case .batches(let checked):
+      ledger?.expect(checked.run)
+      try checked.forEach { header, records, offset throws(LogError) in
+        try ledger?.apply(header, records, at: offset)
+        // Records that cannot be read have no index.
+        if keys?.append(records, of: header) == false { keys = nil }
+      }
     case .end(var check):
       if let keys = keys.take() { check.compareIndex(with: keys) }
       results.add(.read(check, ledger?.end(check)))

@@ -117,7 +117,7 @@ struct AccountTable: ~Copyable {
 
   /// The account that a hash most likely means: the first one with that hash.
   @inline(__always)
-  private func likely(_ hash: UInt32) -> Int? {
+  func likely(_ hash: UInt32) -> Int? {
     var slot = hash & mask
     var position = positions[Int(slot)]
     while UInt32(truncatingIfNeeded: position >> 32) != hash, position != 0 {

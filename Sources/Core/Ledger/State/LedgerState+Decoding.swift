@@ -3,29 +3,51 @@ import Bytes
 
 /// Decoding a batch: everything that does not depend on the outcomes of its events.
 extension LedgerState {
-  /// Decodes the events of a batch into ``decoded``. Throws unless there are exactly `count`
-  /// records.
-  mutating func gather(
-    _ records: borrowing RawSpan, _ first: UInt64, count: UInt64
-  ) throws(LedgerError) {
+  /// Empties ``decoded`` and what belongs to it.
+  @inline(__always)
+  mutating func forgetDecoded() {
     decoded.removeAll()
     names.removeAll()
-    changes.removeAll()
+    if !changes.isEmpty { changes.removeAll() }
     operations.removeAll()
     decodedSteps.removeAll()
     stepCountMax = 0
-    expiries.removeAll()
+    if !expiries.isEmpty { expiries.removeAll() }
+  }
+
+  /// Decodes the events of a batch into ``decoded``. Throws unless there are exactly `count`
+  /// records. Without `findsAccounts`, all payments keep their ``names``.
+  mutating func gather(
+    _ records: borrowing RawSpan, _ first: UInt64, count: UInt64, findsAccounts: Bool = true
+  ) throws(LedgerError) {
+    forgetDecoded()
+    // The last payment of a batch is only read quickly if some bytes follow it.
+    padded.removeAll()
+    if records.byteCount <= DecodedRun.recordsByteCountMax {
+      padded.append(0..<records.byteCount, of: records)
+      padded.append(UsualPayment.slackByteCount) { room in
+        room.initializeMemory(as: UInt8.self, repeating: 0, count: UsualPayment.slackByteCount)
+        return UsualPayment.slackByteCount
+      }
+    }
+    let copy = UnsafeRawBufferPointer(padded.elements)
     var offset = 0
     while offset < records.byteCount {
       let firstNames = names.count
       // One more than `count` shows that there are too many.
       let end = Int(min(UInt64(decoded.count + Self.roundEventCount), count + 1))
       while true {
-        gatherUsual(at: &offset, in: records, upTo: end)
+        if copy.isEmpty {
+          gatherUsual(at: &offset, in: records, upTo: end)
+        } else {
+          gatherUsual(at: &offset, in: copy.bytes, upTo: end)
+        }
         guard decoded.count < end, offset < records.byteCount else { break }
         try gatherAny(at: &offset, in: records, EventSequence(first &+ UInt64(decoded.count)))
       }
       guard UInt64(decoded.count) <= count else { break }
+      guard findsAccounts else { continue }
+      prefetchAccounts(named: names.elements(firstNames..<names.count))
       findAccounts(namedFrom: firstNames, in: records)
     }
     guard UInt64(decoded.count) == count else {
@@ -148,25 +170,29 @@ extension LedgerState {
     decodedSteps.append(step)
   }
 
+  /// Requests the memory that finding these accounts reads.
+  @inline(never)
+  mutating func prefetchAccounts(named round: UnsafeBufferPointer<PartyNames>) {
+    guard accounts.isLarge else { return }
+    for payment in round {
+      accounts.prefetchPlace(payment.sender.hash)
+      accounts.prefetchPlace(payment.receiver.hash)
+    }
+    for payment in round {
+      accounts.prefetchAccount(payment.sender.hash)
+      accounts.prefetchAccount(payment.receiver.hash)
+    }
+    for payment in round {
+      accounts.prefetchName(payment.sender)
+      accounts.prefetchName(payment.receiver)
+    }
+  }
+
   /// Replaces the ``names`` from `first` on by account numbers, where both accounts exist. An
   /// account is never removed, so no event of the batch can make a number wrong.
   @inline(never)
-  private mutating func findAccounts(namedFrom first: Int, in records: borrowing RawSpan) {
+  mutating func findAccounts(namedFrom first: Int, in records: borrowing RawSpan) {
     let round = UnsafeBufferPointer(rebasing: names.elements[first...])
-    if accounts.isLarge {
-      for payment in round {
-        accounts.prefetchPlace(payment.sender.hash)
-        accounts.prefetchPlace(payment.receiver.hash)
-      }
-      for payment in round {
-        accounts.prefetchAccount(payment.sender.hash)
-        accounts.prefetchAccount(payment.receiver.hash)
-      }
-      for payment in round {
-        accounts.prefetchName(payment.sender)
-        accounts.prefetchName(payment.receiver)
-      }
-    }
     var kept = first
     for index in round.indices {
       let owner = Int(round[index].owner)

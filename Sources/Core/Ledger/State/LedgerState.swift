@@ -107,7 +107,11 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Memory for the next batch's overlay.
   private var spareOverlay: Overlay? = Overlay()
   /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
-  private var decodedAhead: Digest256?
+  var decodedAhead: Digest256?
+  /// The small batches that were decoded ahead.
+  var run = DecodedRun()
+  /// A copy of the records of a small batch, with ``UsualPayment/slackByteCount`` further bytes.
+  var padded = FlatStorage<UInt8>()
 
   /// Collects the search keys of payments.
   var collector = SearchKeyCollector()
@@ -205,7 +209,7 @@ package struct LedgerState: ~Copyable, Sendable {
     guard batch.count <= Self.sequenceMax.rawValue - lastSequence.rawValue else {
       throw .sequenceBeyondLimit(batch.firstSequence)
     }
-    if decodedAhead.take() != batch.hash {
+    if decodedAhead.take() != batch.hash, !takeFromRun(batch, records: records) {
       do { try gather(records, batch.firstSequence.rawValue, count: batch.count) } catch {
         phase = .broken
         throw error
@@ -238,22 +242,16 @@ package struct LedgerState: ~Copyable, Sendable {
     beginBatch()
     takeTime(of: batch.stamp)
     batchStart = (batch.correctedMin, movementCount)
-    var (accumulator, overlay) = (OutcomeAccumulator(), spareOverlay.take() ?? Overlay())
-    defer { spareOverlay = overlay }
+    var accumulator = OutcomeAccumulator()
     let offset = outcomes.count
     outcomes.append(contentsOf: repeatElement(Outcome(.applied), count: decoded.count))
     prefetchRound(from: 0)
-    for first in stride(from: 0, to: decoded.count, by: Self.roundEventCount) {
-      let end = min(first + Self.roundEventCount, decoded.count)
-      prefetchRound(from: end)
-      var index = first
-      while index < end {
-        if decoded[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
-        guard index < end else { break }
-        outcomes[offset + index] = settle(index, in: records, &overlay, &accumulator)
-        index += 1
-      }
-      if collector.isCollecting { collectNames(first..<end, in: records) }
+    let usualCount: Int =
+      decoded.count < Self.roundEventCount ? settleUsual(0..<decoded.count, &accumulator) : 0
+    if usualCount < decoded.count {
+      settleRounds(from: usualCount, in: records, &accumulator, &outcomes)
+    } else if collector.isCollecting {
+      collectNames(0..<usualCount, in: records)
     }
     results.outcomes.hashPending(isKept: results.isKept)
     keepStatedPayments(outcomes[offset...], in: records)
@@ -278,6 +276,30 @@ package struct LedgerState: ~Copyable, Sendable {
     let workCount = decoded.count - operations.count + stepCountMax
     age(workCount)
     ageSteps(workCount)
+  }
+
+  /// Applies the decoded events from `start` on, which lies in the first round. The last
+  /// `outcomes` are those of the batch.
+  @inline(never)
+  private mutating func settleRounds(
+    from start: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator,
+    _ outcomes: inout [Outcome]
+  ) {
+    var overlay: Overlay = spareOverlay.take() ?? Overlay()
+    defer { spareOverlay = overlay }
+    let offset: Int = outcomes.count - decoded.count
+    for first in stride(from: 0, to: decoded.count, by: Self.roundEventCount) {
+      let end = min(first + Self.roundEventCount, decoded.count)
+      prefetchRound(from: end)
+      var index = max(first, start)
+      while index < end {
+        if decoded[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
+        guard index < end else { break }
+        outcomes[offset + index] = settle(index, in: records, &overlay, &accumulator)
+        index += 1
+      }
+      if collector.isCollecting { collectNames(first..<end, in: records) }
+    }
   }
 
   /// The recent bookings, with those of the current batch up to its latest event.

@@ -104,14 +104,13 @@ struct OutcomeAccumulator {
   func digest(
     after previous: Digest256, batchHash: Digest256, firstSequence: EventSequence, count: UInt64
   ) -> Digest256 {
-    var hasher = Digest256Hasher()
-    let tag: StaticString = "syncpay ledger 2"
-    hasher.update(UnsafeRawBufferPointer(start: tag.utf8Start, count: tag.utf8CodeUnitCount))
-    hasher.update(previous)
-    hasher.update(batchHash)
-    for word in [firstSequence.rawValue, count, first, second] {
-      withUnsafeBytes(of: word.littleEndian) { hasher.update($0) }
-    }
-    return hasher.finalize()
+    // "syncpay " and "ledger 2" as little-endian words.
+    let tag: (UInt64, UInt64) = (0x2079_6170_636e_7973, 0x3220_7265_6764_656c)
+    let message = (
+      tag.0.littleEndian, tag.1.littleEndian, previous, batchHash,
+      firstSequence.rawValue.littleEndian, count.littleEndian, first.littleEndian,
+      second.littleEndian
+    )
+    return withUnsafeBytes(of: message) { Digest256Hasher.digest($0.bytes) }
   }
 }

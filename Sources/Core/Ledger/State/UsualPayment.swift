@@ -9,6 +9,9 @@ import CCacheLine
 /// ``TransferView`` reads all other records, and says what is wrong with a damaged one. ``Payment``
 /// has the format.
 struct UsualPayment {
+  /// The number of bytes that must follow a record. Their values do not matter.
+  @inline(__always) static var slackByteCount: Int { RecordWindow.slackByteCount }
+
   /// Minor units.
   let amount: Int64
   let currency: Currency
@@ -137,8 +140,8 @@ struct UsualPayment {
 private struct RecordWindow {
   /// No read ends further behind the body, even where a damaged one has its greatest lengths: 15
   /// bytes before the integers, 16 of these, 19 of currency and id, and a word. The last record of
-  /// a batch has no window.
-  private static var slackByteCount: Int { 15 + 16 + 19 + 8 }
+  /// a large batch has no window; a small batch is read from a padded copy.
+  static var slackByteCount: Int { 15 + 16 + 19 + 8 }
 
   private let start: UnsafeRawPointer
   /// Offset of the body in the records.

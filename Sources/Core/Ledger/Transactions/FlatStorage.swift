@@ -94,6 +94,12 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
     count &+= 1
   }
 
+  /// Appends a few elements of another buffer.
+  @inline(__always)
+  mutating func append(contentsOf others: UnsafeBufferPointer<Element>) {
+    for element in others { append(element) }
+  }
+
   /// Appends an element, without a branch on `condition`. Precondition: there is room for it.
   /// Without a call that could grow the buffer, the compiler keeps more values in registers.
   @inline(__always)
@@ -161,6 +167,13 @@ struct FlatStorage<Element: BitwiseCopyable>: ~Copyable {
   /// The elements in use. Valid until the next change and only while the owner lives.
   @inline(__always)
   var elements: UnsafeBufferPointer<Element> { UnsafeBufferPointer(start: base, count: count) }
+
+  /// The same for a range of them.
+  @inline(__always)
+  func elements(_ range: Range<Int>) -> UnsafeBufferPointer<Element> {
+    precondition(range.lowerBound >= 0 && range.upperBound <= count)
+    return UnsafeBufferPointer(start: base + range.lowerBound, count: range.count)
+  }
 
   /// Calls `body` with the elements in use.
   @inline(__always)

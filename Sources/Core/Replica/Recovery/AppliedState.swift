@@ -250,3 +250,16 @@ package struct AppliedState: ~Copyable {
       + features.checkpointLines.filter { $0.featureLevel <= level }.map(\.text)
   }
 }
+
+extension LedgerState {
+  /// Decodes the small ones among batches that will probably be applied next.
+  package mutating func decodeAhead(_ batches: ArraySlice<Batch>) {
+    beginRun()
+    for batch in batches {
+      let records: [UInt8] = batch.records
+      addToRun(
+        first: batch.header.firstSequence, count: batch.header.count, records: records.span.bytes,
+        batchHash: batch.header.hash)
+    }
+  }
+}

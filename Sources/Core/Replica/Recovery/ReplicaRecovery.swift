@@ -102,6 +102,12 @@ package struct ReplicaRecovery: ~Copyable {
     state.expect(segment.firstIndex, byteCount, tree)
   }
 
+  /// Decodes the batches that ``restore(_:)`` gets next.
+  package mutating func expect(_ batches: [Batch]) {
+    let applied: LogIndex = state.last.index
+    state.ledger.decodeAhead(batches.drop { $0.index <= applied })
+  }
+
   /// Processes the next batch of the log, which the reader has verified. Batches that the snapshot
   /// already contains are skipped; the last of them must have the same hash as in the snapshot.
   package mutating func restore(_ batch: Batch) throws(RestoreError) {

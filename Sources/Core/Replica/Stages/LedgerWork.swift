@@ -144,7 +144,10 @@ package struct LedgerWork: Sendable {
     defer { doubts = [:] }
     if let ahead { ledger.state.prepareAhead(ahead) }
     applied.reserveCapacity(batches.count)
-    for batch in batches {
+    for (place, batch) in batches.enumerated() {
+      if place.isMultiple(of: BatchRun.countMax), batches.count - place > 1 {
+        ledger.state.ledger.decodeAhead(batches[place...].prefix(BatchRun.countMax))
+      }
       do throws(LedgerError) { applied.append(try apply(batch)) } catch {
         failure = error
         return

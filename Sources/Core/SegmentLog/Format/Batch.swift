@@ -161,6 +161,7 @@ package struct BatchOpener: ~Copyable {
   private var decompressor = FrameDecompressor()
   private var verifiedLeaves = EventLeaves()
   private var ahead: BatchesAhead
+  private var runs = RunOpener()
   /// The last batch, if it was opened ahead and is not in the buffers.
   private var taken: BatchesAhead.Opened?
 
@@ -194,29 +195,49 @@ package struct BatchOpener: ~Copyable {
     var (joined, room): ([UInt8], Int) = ([], recordsByteCountMax)
     for range in ranges {
       guard let stated = BatchHeader.decodeUnchecked(at: 0, in: frame.extracting(range)),
-        stated.batchByteCount == range.count, stated.count < BatchesAhead.eventCountMin,
+        stated.batchByteCount == range.count, stated.count < BatchRun.largeEventCount,
         stated.recordsByteCount <= room
       else { break }
       frame.extracting(range).withUnsafeBytes { joined.append(contentsOf: $0) }
       room -= stated.recordsByteCount
     }
-    // The group recognizes batches by their addresses, so it must not outlive their bytes.
-    var group: BatchesAhead = BatchesAhead(countMax: [Digest256Hasher].countMax)
     var (headers, offset): (AdjacentHeaders, Int) = (AdjacentHeaders(), 0)
     var batches: [Batch] = []
-    while offset < joined.count,
-      let header = try? headers.decode(at: offset, in: joined.span.bytes),
-      let opened = group.take(
-        header, from: joined.span.bytes.extracting(droppingFirst: offset), &decompressor,
-        &verifiedLeaves)
-    {
-      batches.append(
-        Batch(
-          header: header, bytes: Array(joined[offset..<offset + header.batchByteCount]),
-          records: opened.records, leaves: group.leaves(of: opened)))
-      offset += header.batchByteCount
+    let all: RawSpan = joined.span.bytes
+    while let run = openRun(at: offset, in: all, { try? headers.decode(at: $0, in: all) }) {
+      batches += run.batches(in: all.extracting(droppingFirst: offset))
+      offset += run.byteCount
     }
     return batches
+  }
+
+  /// Opens the small batches from `offset` on, up to the first that is invalid, or for whose offset
+  /// `header` returns nil. Returns nil if there are none.
+  @inline(__always)
+  mutating func openRun(
+    at offset: Int, in bytes: borrowing RawSpan, countMax: Int = BatchRun.countMax,
+    _ header: (Int) -> BatchHeader?
+  ) -> BatchRun? {
+    let rest: RawSpan = bytes.extracting(droppingFirst: offset)
+    let headers: [BatchHeader] = BatchRun.smallHeaders(in: rest, countMax: countMax) {
+      header(offset + $0)
+    }
+    return runs.open(headers, in: rest, &decompressor)
+  }
+
+  /// Opens up to `countMax` small batches from `offset` on, each of which continues the chain of
+  /// hashes. Their headers are not checked, so the caller must know the hash of the last one.
+  package mutating func openChain(at offset: Int, in bytes: borrowing RawSpan, countMax: Int)
+    -> BatchRun?
+  {
+    var last: Digest256?
+    return openRun(at: offset, in: bytes, countMax: min(countMax, BatchRun.countMax)) {
+      guard let header = BatchHeader.decodeUnchecked(at: $0, in: bytes),
+        header.previousHash == last ?? header.previousHash
+      else { return nil }
+      last = header.hash
+      return header
+    }
   }
 
   /// The batch of the last ``decode(_:batch:)``, which has these bytes.

@@ -236,7 +236,7 @@ extension BatchHeader {
   /// The few fields of a header that lead to the next one. None of them is verified.
   struct Outline {
     let index, sequenceAfter, check: UInt64
-    let batchByteCount: Int
+    let count, batchByteCount: Int
 
     /// Returns nil unless a whole header of this version seems to begin at `offset`.
     init?(at offset: Int, in bytes: borrowing RawSpan) {
@@ -245,6 +245,7 @@ extension BatchHeader {
       guard hasPrefix(header), header[Field.version] == SegmentFormat.version else { return nil }
       (index, check) = (header[Field.index].rawValue, header[Field.check])
       sequenceAfter = header[Field.firstSequence].rawValue &+ UInt64(header[Field.count])
+      count = Int(header[Field.count])
       batchByteCount = byteCount + Int(header[Field.frameByteCount])
     }
   }

@@ -7,8 +7,7 @@ import Evidence
 /// instructions hash the messages of eight or sixteen batches at once. That is about three times as
 /// fast as one after the other with SHA instructions, and gains more without them.
 ///
-/// Small batches have too few records to fill the lanes, so all records of their group are hashed
-/// together too.
+/// Small batches have too few records to fill the lanes, so they are opened as a ``BatchRun``.
 ///
 /// The headers that it reads ahead are not checked here: a batch is only returned to a caller that
 /// has the same header.
@@ -23,25 +22,16 @@ struct BatchesAhead {
     /// Where its bytes were. Another copy of the batch may be damaged.
     fileprivate let address: Int
 
-    /// Decompresses the batch with which `bytes` begin; nil if its frame is invalid.
-    fileprivate init?(
-      _ header: BatchHeader, _ bytes: borrowing RawSpan, firstLeaf: Int,
-      _ decompressor: inout FrameDecompressor
+    fileprivate init(
+      _ header: BatchHeader, _ bytes: borrowing RawSpan, records: borrowing RawSpan, firstLeaf: Int
     ) {
-      guard header.batchByteCount <= bytes.byteCount,
-        decompressor.decompress(
-          bytes.extracting(BatchHeader.byteCount..<header.batchByteCount),
-          byteCount: header.recordsByteCount)
-      else { return nil }
-      (self.header, records) = (header, Array(decompressor.output))
-      (leafRange, address) = (firstLeaf..<firstLeaf + header.count, BatchesAhead.address(of: bytes))
+      self.header = header
+      self.records = records.withUnsafeBytes { [UInt8]($0) }
+      leafRange = firstLeaf..<firstLeaf + header.count
+      address = BatchesAhead.address(of: bytes)
     }
   }
 
-  /// Batches with fewer events count as small.
-  static let eventCountMin = 128
-  /// A group of small batches ends at so many batches, or bytes of records.
-  private static let smallGroupMax: (count: Int, byteCount: Int) = (64, 128 << 10)
   /// No batch joins a group that has so many bytes of records and leaf hashes.
   private static let byteCountMax = 12 << 20
 
@@ -49,9 +39,7 @@ struct BatchesAhead {
   private var ready: ArraySlice<Opened> = []
   /// The leaf hashes of all batches of the group.
   private var groupLeaves: [Digest256] = []
-  /// The records of all batches of a group of small ones.
-  private var groupRecords: [UInt8] = []
-  private var messages: HeaderMessages = HeaderMessages()
+  private var runs = RunOpener()
 
   /// `countMax`: most large batches of a group; with 1 no batch is opened here.
   init(countMax: Int) {
@@ -67,10 +55,10 @@ struct BatchesAhead {
     guard countMax > 1 else { return nil }
     if !isNext(header, bytes) {
       ready = []
-      if header.count >= Self.eventCountMin {
+      if header.count >= BatchRun.largeEventCount {
         openGroup(bytes, &decompressor, &leaves)
       } else {
-        openSmallGroup(bytes, &decompressor, &leaves)
+        openSmallGroup(bytes, &decompressor)
       }
       guard isNext(header, bytes) else { return nil }
     }
@@ -101,9 +89,14 @@ struct BatchesAhead {
       let header = BatchHeader.decodeUnchecked(at: offset, in: bytes)
     {
       let batch = bytes.extracting(droppingFirst: offset)
-      guard let opened = Opened(header, batch, firstLeaf: groupLeaves.count, &decompressor),
+      guard header.batchByteCount <= batch.byteCount,
+        decompressor.decompress(
+          batch.extracting(BatchHeader.byteCount..<header.batchByteCount),
+          byteCount: header.recordsByteCount),
         leaves.hash(decompressor.output.bytes, count: header.count, into: &noList)
       else { break }
+      let opened = Opened(
+        header, batch, records: decompressor.output.bytes, firstLeaf: groupLeaves.count)
       groupLeaves += leaves.hashes
       ends.append(groupLeaves.count)
       group.append(opened)
@@ -117,35 +110,21 @@ struct BatchesAhead {
 
   /// The same for small batches. The group also ends before a large one.
   private mutating func openSmallGroup(
-    _ bytes: borrowing RawSpan, _ decompressor: inout FrameDecompressor, _ leaves: inout EventLeaves
+    _ bytes: borrowing RawSpan, _ decompressor: inout FrameDecompressor
   ) {
-    groupRecords.removeAll(keepingCapacity: true)
-    var group: [Opened] = []
-    group.reserveCapacity(Self.smallGroupMax.count)
-    var (offset, eventCount): (Int, Int) = (0, 0)
-    while group.count < Self.smallGroupMax.count, groupRecords.count < Self.smallGroupMax.byteCount,
-      let header = BatchHeader.decodeUnchecked(at: offset, in: bytes),
-      header.count < Self.eventCountMin,
-      let opened = Opened(
-        header, bytes.extracting(droppingFirst: offset), firstLeaf: eventCount, &decompressor),
-      EventLeaf.count(in: decompressor.output.bytes) == header.count
-    {
-      groupRecords.append(contentsOf: decompressor.output)
-      group.append(opened)
-      (offset, eventCount) = (offset + header.batchByteCount, eventCount + header.count)
+    let headers: [BatchHeader] = BatchRun.smallHeaders(in: bytes) {
+      BatchHeader.decodeUnchecked(at: $0, in: bytes)
     }
-    var noList: Digest256Hasher?
-    guard groupRecords.withUnsafeBytes({ leaves.hash($0.bytes, count: eventCount, into: &noList) })
-    else { preconditionFailure("each batch of the group consists of whole records") }
-    (groupLeaves, offset) = (leaves.hashes, 0)
-    for batch in group {
-      messages.append(
-        BatchHeader.hashedRange, of: bytes.extracting(droppingFirst: offset),
-        leaves: groupLeaves[batch.leafRange])
-      offset += batch.header.batchByteCount
+    guard let run = runs.open(headers, in: bytes, &decompressor) else { return }
+    groupLeaves = run.leaves
+    var (offset, leaf): (Int, Int) = (0, 0)
+    run.forEach { header, records in
+      ready.append(
+        Opened(header, bytes.extracting(droppingFirst: offset), records: records, firstLeaf: leaf))
+      offset += header.batchByteCount
+      leaf += header.count
+      return true
     }
-    let hashes: [Digest256] = messages.takeDigests()
-    ready = group.prefix(group.indices.first { group[$0].header.hash != hashes[$0] } ?? group.count)
   }
 
   private static func address(of bytes: borrowing RawSpan) -> Int {

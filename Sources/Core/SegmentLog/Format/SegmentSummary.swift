@@ -89,22 +89,40 @@ package struct SegmentSummary: Hashable, Sendable {
   /// The segment's id.
   package var id: SegmentID { SegmentID(header.firstIndex) }
 
-  /// Throws unless the batch is the next one of this segment.
-  func check(_ batch: BatchHeader) throws(Damage) {
-    guard batch.index == lastIndex.next else {
-      throw .outOfOrder(expected: lastIndex.next, found: batch.index)
-    }
-    let sequence = EventSequence(lastSequence.rawValue &+ 1)
-    guard batch.firstSequence == sequence else {
-      throw .sequenceGap(expected: sequence, found: batch.firstSequence)
-    }
-    guard batch.previousHash == lastHash else { throw .brokenChain }
-    guard batch.term >= lastTerm else { throw .termBelow(batch.term) }
-    // The first batch of the log always begins a segment, whatever its flag says.
-    guard batch.startsSegment == (batchCount == 0) || batch.index == LogIndex(1) else {
-      throw .misplacedBoundary
+  /// What the next batch of a segment must continue.
+  struct Link {
+    let lastIndex: LogIndex
+    let lastTerm: Term
+    let lastSequence: EventSequence
+    let lastHash: Digest256
+    let isAtStart: Bool
+
+    /// Throws unless the batch is the next one.
+    func check(_ batch: BatchHeader) throws(Damage) {
+      guard batch.index == lastIndex.next else {
+        throw .outOfOrder(expected: lastIndex.next, found: batch.index)
+      }
+      let sequence = EventSequence(lastSequence.rawValue &+ 1)
+      guard batch.firstSequence == sequence else {
+        throw .sequenceGap(expected: sequence, found: batch.firstSequence)
+      }
+      guard batch.previousHash == lastHash else { throw .brokenChain }
+      guard batch.term >= lastTerm else { throw .termBelow(batch.term) }
+      // The first batch of the log always begins a segment, whatever its flag says.
+      guard batch.startsSegment == isAtStart || batch.index == LogIndex(1) else {
+        throw .misplacedBoundary
+      }
     }
   }
+
+  var link: Link {
+    Link(
+      lastIndex: lastIndex, lastTerm: lastTerm, lastSequence: lastSequence, lastHash: lastHash,
+      isAtStart: batchCount == 0)
+  }
+
+  /// Throws unless the batch is the next one of this segment.
+  func check(_ batch: BatchHeader) throws(Damage) { try link.check(batch) }
 
   /// Adds the next batch. Precondition: ``check(_:)`` accepted it.
   mutating func append(_ batch: BatchHeader) {
@@ -135,5 +153,13 @@ package struct SegmentSummary: Hashable, Sendable {
     hybridMax = max(hybridMax, batch.hybridMax)
     closed = max(closed, batch.closed)
     byteCount += UInt64(batch.batchByteCount)
+  }
+}
+
+extension SegmentSummary.Link {
+  init(after batch: borrowing BatchHeader) {
+    self.init(
+      lastIndex: batch.index, lastTerm: batch.term, lastSequence: batch.lastSequence,
+      lastHash: batch.hash, isAtStart: false)
   }
 }

@@ -48,7 +48,7 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   ) throws(LogError) -> [Batch] {
     try reading { () throws(LogError) in
       var opener = BatchOpener(aheadCountMax: BatchOpener.aheadCountPreferred)
-      var run = BatchRun(next: index, byteLimit: byteLimit, last: last)
+      var run = RequestedBatches(next: index, byteLimit: byteLimit, last: last)
       while !run.isFull {
         let next = run.next
         let lookup = try closest { positions.lookup(next) }
@@ -162,7 +162,7 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
   }
 
   private func read(
-    _ place: LogPositions.Place, into run: inout BatchRun, _ opener: inout BatchOpener
+    _ place: LogPositions.Place, into run: inout RequestedBatches, _ opener: inout BatchOpener
   ) throws(LogError) {
     var window = ReadWindow(
       file: try file(of: place), end: place.end,
@@ -248,7 +248,7 @@ package final class LogReader<FS: LogFileSystem>: Sendable {
 }
 
 /// Collects the batches of one call.
-private struct BatchRun {
+private struct RequestedBatches {
   var batches: [Batch] = []
   var byteCount = 0
   var next: LogIndex

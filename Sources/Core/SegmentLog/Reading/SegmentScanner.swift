@@ -245,6 +245,14 @@ package struct SegmentIterator: ~Copyable {
     return header
   }
 
+  /// Like ``next(into:)``, but returns several batches if they are small.
+  package mutating func nextRun() throws(LogError) -> BatchRun? {
+    guard tail == nil else { return nil }
+    if let run = segment.bytes.withBytes({ walker.nextRun(in: $0) }) { return run }
+    var records: [UInt8] = []
+    return try next(into: &records).map { BatchRun($0, records: records, leaves: leaves) }
+  }
+
   /// Like ``next(into:)``, but the records stay in the iterator. Read them with
   /// ``withRecords(_:)``.
   package mutating func next() throws(LogError) -> BatchHeader? {

@@ -63,6 +63,26 @@ struct SegmentWalker: ~Copyable {
     }
   }
 
+  /// Verifies the small batches that follow. Returns nil if the next frame is anything else, or has
+  /// a fault; ``next(in:)`` then reads it.
+  mutating func nextRun(in bytes: borrowing RawSpan) -> BatchRun? {
+    guard offset < bytes.byteCount else { return nil }
+    var (link, checked): (SegmentSummary.Link, AdjacentHeaders) = (summary.link, headers)
+    headers = AdjacentHeaders()
+    let run: BatchRun? = opener.openRun(at: offset, in: bytes) {
+      guard let header = try? checked.decode(at: $0, in: bytes), (try? link.check(header)) != nil
+      else { return nil }
+      link = SegmentSummary.Link(after: header)
+      return header
+    }
+    headers = checked
+    run?.forEach { header, _ in
+      summary.append(header)
+      return true
+    }
+    return run
+  }
+
   /// Copies the records of the last batch. Does not allocate if `records` has enough capacity.
   func copyRecords(into records: inout [UInt8]) { opener.copyRecords(into: &records) }
 

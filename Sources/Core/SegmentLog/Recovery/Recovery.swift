@@ -111,9 +111,22 @@ struct Recovery<FS: LogFileSystem> {
     let prepared = PreparedAhead(in: fileSystem, burstCount: count, steps.next)
     try prepared.forEach { step throws(LogError) in
       switch step {
-      case .batch(let header, let offset, let batch):
-        if try isWanted(header), let batch { try hand(batch, to: visit) }
-        positions.append(header, in: start.id, at: UInt64(offset))
+      case .run(let headers, var offset, let visited):
+        for header in headers { try requireSameHistory(header) }
+        if let first = visited.first {
+          var reached: LogIndex = first.index
+          do {
+            if visited.count > 1 { try visit(.upcoming(visited)) }
+            for batch in visited {
+              reached = batch.index
+              try visit(.batch(batch))
+            }
+          } catch { throw .stopped(at: reached, error) }
+        }
+        for header in headers {
+          positions.append(header, in: start.id, at: UInt64(offset))
+          offset += header.batchByteCount
+        }
       case .end(let summary, let seal, let fault):
         if let fault {
           try evaluate.requireTorn(fault, after: summary, in: bytes.pointer.bytes)
@@ -146,20 +159,10 @@ struct Recovery<FS: LogFileSystem> {
         sealedByteCount: seal == nil ? nil : UInt64(fileByteCount)))
   }
 
-  /// Whether the visitor receives a batch. It does not receive those that the snapshot covers,
-  /// except from ``RecoveryOptions/visitedFrom`` on.
-  private func isWanted(_ header: BatchHeader) throws(LogError) -> Bool {
+  /// Throws if the snapshot ends with another batch at this index.
+  private func requireSameHistory(_ header: BatchHeader) throws(LogError) {
     if let point = options.trustedThrough, header.index == point.index, header.hash != point.hash {
       throw .otherHistory(at: point.index)
-    }
-    return options.isVisited(header.index)
-  }
-
-  private func hand(
-    _ batch: Batch, to visit: (RecoveredItem) throws -> Void
-  ) throws(LogError) {
-    do { try visit(.batch(batch)) } catch {
-      throw .stopped(at: batch.header.index, error)
     }
   }
 
@@ -251,6 +254,8 @@ package enum RecoveredItem {
   /// The start of a segment, with the length of its file. If it is sealed, also with its part of
   /// the Merkle tree as stored in its footer. Its batches follow, unless a snapshot covers them.
   case segment(SegmentID, byteCount: Int, SegmentTree?)
+  /// The small batches that follow, which the visitor may prepare together.
+  case upcoming([Batch])
   /// The next batch.
   case batch(Batch)
 }

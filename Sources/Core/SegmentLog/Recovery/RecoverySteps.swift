@@ -2,8 +2,8 @@ import Bytes
 
 /// What recovery finds in a segment's file.
 enum RecoveryStep: Sendable {
-  /// A verified batch that begins at `offset`; the batch itself only if a visitor receives it.
-  indirect case batch(BatchHeader, offset: Int, Batch?)
+  /// Verified batches that begin at `offset`, and those of them that a visitor receives.
+  case run([BatchHeader], offset: Int, visited: [Batch])
   /// The end: the summary of the whole batches, the footer's evidence, and the fault if the file
   /// does not end after a whole frame.
   indirect case end(SegmentSummary, SegmentEvidence?, SegmentFault?)
@@ -26,23 +26,30 @@ final class RecoverySteps {
   func next() -> (element: RecoveryStep, byteCount: Int)? {
     guard !isAtEnd else { return nil }
     let step = step()
-    guard case .batch(let header, _, _) = step else {
+    guard case .run(let headers, _, _) = step else {
       isAtEnd = true
       return (step, 0)
     }
-    return (step, header.recordsByteCount)
+    return (step, headers.reduce(0) { $0 + BatchHeader.byteCount + $1.recordsByteCount })
   }
 
   private func step() -> RecoveryStep {
     bytes.withBytes { bytes in
+      let offset: Int = walker.offset
+      if let run = walker.nextRun(in: bytes) {
+        let isVisited: Bool = options.isVisited(walker.summary.lastIndex)
+        let all: [Batch] = isVisited ? run.batches(in: bytes.extracting(droppingFirst: offset)) : []
+        return .run(
+          run.headers, offset: offset, visited: Array(all.drop { !options.isVisited($0.index) }))
+      }
       let item: SegmentItem
       do throws(SegmentFault) { item = try walker.next(in: bytes) } catch {
         return .end(walker.summary, nil, error)
       }
       switch item {
-      case .batch(let header, let offset):
-        let batch = options.isVisited(header.index) ? batch(header, at: offset, in: bytes) : nil
-        return .batch(header, offset: offset, batch)
+      case .batch(let header, _):
+        let visited = options.isVisited(header.index) ? [batch(header, at: offset, in: bytes)] : []
+        return .run([header], offset: offset, visited: visited)
       case .footer(let footer, _): return .end(walker.summary, footer.evidence, nil)
       case .end: return .end(walker.summary, nil, nil)
       }

@@ -86,6 +86,14 @@ struct ReplayBenchmark: Sendable {
     ) { item in
       switch item {
       case .segment(_, let byteCount, _): ledger.reserve(forFileOf: byteCount)
+      case .upcoming(let batches):
+        ledger.beginRun()
+        for batch in batches {
+          let (header, records) = (batch.header, batch.records)
+          ledger.addToRun(
+            first: header.firstSequence, count: header.count, records: records.span.bytes,
+            batchHash: header.hash)
+        }
       case .batch(let batch): try ledger.apply(batch, &outcomes)
       }
     }

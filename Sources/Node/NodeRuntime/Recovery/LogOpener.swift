@@ -122,6 +122,7 @@ struct LogOpener<FileSystem: LogFileSystem> {
           areSealed = areSealed && tree != nil
           read = (read.atSegmentEnd, read.atSegmentEnd + UInt64(byteCount))
           recovery.enter(id, byteCount, tree)
+        case .upcoming(let batches): recovery.expect(batches)
         case .batch(let batch):
           try recovery.restore(batch)
           read.now += UInt64(batch.bytes.count)
