@@ -45,8 +45,11 @@ import Testing
   func `checkouts are timed in lists and singly, with and without entries`() async throws {
     for line in ["checkouts", "checkouts --no-entries"] {
       let json = try await printed(toy(line))
-      #expect(json.results.compactMap { $0["work"] as? String } == ["lists", "pages", "singles"])
-      for row in json.results.dropLast() { #expect(try row.number("per_second") > 0) }
+      let works = json.results.compactMap { $0["work"] as? String }
+      #expect(works == ["lists", "pages", "singles", "local pages"])
+      for (work, row) in zip(works, json.results) where work != "singles" {
+        #expect(try row.number("per_second") > 0)
+      }
     }
   }
 

@@ -60,11 +60,13 @@ def machine(lab: Lab) -> Table:
 def headlines(lab: Lab) -> Table:
     """The README's table, from figures that have been measured."""
     lab.section = "Checkouts"
-    own, _, (*peer, even) = checkouts.figures(lab).values()
+    (lists, _, singly, local), _, (*peer, even) = checkouts.figures(lab).values()
+    own = [lists, local, singly]
     rows = [
         [f"{work}, a second", ranged(mine), f"PostgreSQL {figure(other['rate'])}"]
         for work, mine, other in zip(checkouts.titles(own), own, peer, strict=True)
     ]
+    rows[1][0] = "local " + rows[1][0]
     rows[-1][-1] += f" ({figure(even['rate'])} if no account is busy)"
     lab.section = "Single payments"
     singles = payments.singles(lab)

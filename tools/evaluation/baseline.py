@@ -17,7 +17,8 @@ def compare(lab: Lab, other: Path) -> list[Table]:
 
     def buy(programs: Path) -> list[Row]:
         rows = on_syncpay(lab, "--daemon", programs / "syncpayd")
-        return [row | {"work": work} for work, row in zip(WORKS, rows, strict=True)]
+        works = [*WORKS, "local pages"]
+        return [row | {"work": work} for work, row in zip(works, rows, strict=True)]
 
     def audit(programs: Path) -> list[Row]:
         events = lab.size(10_000_000, 10_000)

@@ -8,10 +8,11 @@ from .payments import HEAD
 from .peers import postgres
 
 WORKS = ["checkouts in lists", "pages of entries", "single checkouts, 64 clients"]
+LOCAL_PAGES = "the same with `consistency=local`"
 
 
 def on_syncpay(lab: Lab, *options: object) -> list[Row]:
-    """One row for each of the works."""
+    """One row for each of the works, and one for pages that are read locally."""
     rows = lab.bench("checkouts", *options, *["--toy"] * lab.is_quick)
     return [row | {"rate": row["indexed_per_second"]} for row in rows]
 
@@ -41,8 +42,11 @@ def titles(own: list[Row]) -> list[str]:
 
 def checkouts(lab: Lab) -> list[Table]:
     own, brief, (*peer, even) = figures(lab).values()
-    sides = zip(titles(own), own, peer, strict=True)
+    sides = zip(titles(own), own[:-1], peer, strict=True)
     body = [[work, rate(mine), rate(other)] for work, mine, other in sides]
+    # PostgreSQL's primary asks no standby before it reads, so its figure is that of a local read.
+    body.insert(2, [LOCAL_PAGES, rate(own[-1]), rate(peer[1])])
+    body[1][-1] = ""
     body.insert(1, ["the same with `entries=false`", rate(brief[0]), ""])
     body.append(["the same without a busy account", "", rate(even)])
     return [Table([HEAD, "syncpay", "PostgreSQL"], body)]

@@ -7,7 +7,7 @@ import NIOCore
 import NIOPosix
 import PlainText
 
-/// Measures checkouts in lists, then pages of customers' entries, then single checkouts.
+/// Measures checkouts in lists, single checkouts, and pages of customers' entries.
 struct CheckoutsBenchmark: Sendable {
   private let settings: CheckoutsCommand
   private var workload: Workload
@@ -28,31 +28,57 @@ struct CheckoutsBenchmark: Sendable {
         .count("checkouts_in_a_list", settings.listCount), .flag("entries", settings.entries),
         .count("connections", settings.connections),
       ])
-    (section.results, section.totals) = try await withEventLoops(1) { group in
-      try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
-        try await workload.prepare(nodes, on: group)
-        let leader = nodes.addresses[try await nodes.leader(on: group)]
-        let (rows, totals) = try await listsAndPages(at: leader, of: nodes.addresses, on: group)
-        let (figures, share) = try await NodeState.indexing(nodes.addresses, on: group) {
-          try await singles(at: nodes.addresses, on: group)
-        }
-        return (rows + [row("singles", figures, share: share)], totals)
-      }
+    var random = SeededGenerator(seed: settings.shared.seed)
+    let lists: [[Checkout]] = (0..<settings.rounds).map { _ in
+      (0..<settings.listCount).map { _ in Checkout(accounts: settings.accounts, &random) }
     }
+    let writes: [[Field]] = try await afterSending(lists, plan) { nodes, _, sent, group in
+      let (figures, share) = try await NodeState.indexing(nodes.addresses, on: group) {
+        try await singles(at: nodes.addresses, on: group)
+      }
+      return [sent, row("singles", figures, share: share)]
+    }
+    // Each list now fills a segment, so a customer's entries are spread as they are after months.
+    var spread: BenchCluster.Plan = plan
+    spread.overrides.insert("segment.bytes_max=65536", at: 0)
+    let reads = try await afterSending(lists, spread) { nodes, leader, _, group in
+      try await nodes.waitForIDFiles()
+      return [
+        try await pages(of: lists, "linearizable", at: leader, on: group),
+        try await pages(of: lists, "local", at: leader, on: group),
+      ]
+    }
+    section.results = [
+      writes[0], row("pages", reads[0].figures, share: 1), writes[1],
+      row("local pages", reads[1].figures, share: 1),
+    ]
+    section.totals = [.real("entries_per_page", reads[0].entryCountMean, decimals: 1)]
     section.notes.append(
       "Rates count checkouts, or pages. The time of a checkout is that of its two requests.")
     return section
   }
 
-  private func listsAndPages(
-    at node: NodeAddress, of nodes: [NodeAddress], on group: any EventLoopGroup
-  ) async throws -> (rows: [[Field]], totals: [Field]) {
+  /// Starts a cluster and sends it the lists. `body` gets the leader, and the row of the lists.
+  private func afterSending<Value: Sendable>(
+    _ lists: [[Checkout]], _ plan: BenchCluster.Plan,
+    _ body: (BenchCluster, NodeAddress, [Field], any EventLoopGroup) async throws -> Value
+  ) async throws -> Value {
+    try await withEventLoops(1) { group in
+      try await BenchCluster.running(workload.completing(plan), on: group) { nodes in
+        try await workload.prepare(nodes, on: group)
+        let leader: NodeAddress = nodes.addresses[try await nodes.leader(on: group)]
+        let sent: [Field] = try await send(lists, to: leader, of: nodes.addresses, on: group)
+        return try await body(nodes, leader, sent, group)
+      }
+    }
+  }
+
+  private func send(
+    _ lists: [[Checkout]], to node: NodeAddress, of nodes: [NodeAddress],
+    on group: any EventLoopGroup
+  ) async throws -> [Field] {
     let connection = try await RequestConnection.open(node, on: group.next())
     defer { connection.close() }
-    var random = SeededGenerator(seed: settings.shared.seed)
-    let lists = (0..<settings.rounds).map { _ in
-      (0..<settings.listCount).map { _ in Checkout(accounts: settings.accounts, &random) }
-    }
     let requests = lists.map { self.requests(for: $0, to: node) }
     let (paid, share) = try await NodeState.indexing(nodes, on: group) {
       let paying = LoadGenerator(clients: 1, requests: lists.count)
@@ -61,12 +87,23 @@ struct CheckoutsBenchmark: Sendable {
       }
       return paying.takeFigures()
     }
+    return row("lists", paid, share: share)
+  }
+
+  private func pages(
+    of lists: [[Checkout]], _ consistency: String, at node: NodeAddress,
+    on group: any EventLoopGroup
+  ) async throws -> (figures: LoadFigures, entryCountMean: Double) {
+    let connection = try await RequestConnection.open(node, on: group.next())
+    defer { connection.close() }
     let reading = LoadGenerator(clients: 1, requests: settings.pageCount)
     let entryCounts: [Int] = try await reading.run { client in
       var total: Int = 0
       try await client.loop { number in
         let name = lists[number % lists.count][number % settings.listCount].customer
-        let line = "GET /v1/accounts/\(name.queryEncoded)/entries?order=desc&limit=50"
+        let line =
+          "GET /v1/accounts/\(name.queryEncoded)/entries?order=desc&limit=50"
+          + "&consistency=\(consistency)"
         let head = BatchRequests.head(line, to: node, key: workload.key?.text)
         let page = try await connection.ask(ByteBuffer(string: head + "\r\n"), within: .seconds(60))
         let count: Int = BatchRequests.count(of: #""other_account""#, in: page.body)
@@ -78,11 +115,7 @@ struct CheckoutsBenchmark: Sendable {
       }
       return total
     }
-    let mean: Double = Double(entryCounts[0]) / Double(settings.pageCount)
-    return (
-      [row("lists", paid, share: share), row("pages", reading.takeFigures(), share: 1)],
-      [.real("entries_per_page", mean, decimals: 1)]
-    )
+    return (reading.takeFigures(), Double(entryCounts[0]) / Double(settings.pageCount))
   }
 
   private func singles(

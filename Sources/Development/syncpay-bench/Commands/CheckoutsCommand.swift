@@ -11,9 +11,9 @@ struct CheckoutsCommand: BenchCommand {
       example: "syncpay-bench checkouts",
       """
       A checkout is a hold, and then a group of its capture and a fee. One client sends batch \
-      requests of 4,000 checkouts to the leader, and reads the newest entries of customers. Then \
-      64 clients make single checkouts on all nodes. Accounts have floors; clients use TLS and an \
-      API key.
+      requests of 4,000 checkouts to the leader. Then 64 clients make single checkouts on all \
+      nodes. The newest entries of customers are read from a second cluster, where each batch \
+      request has filled a segment. Accounts have floors; clients use TLS and an API key.
       """,
       page: "Benchmarks"))
 
