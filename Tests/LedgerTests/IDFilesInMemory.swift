@@ -7,6 +7,9 @@ final class IDFilesInMemory: DerivedFileStorage {
   final class File: DerivedFile {
     let bytes: Mutex<[UInt8]>
     let readCount = Atomic(0)
+    let hasName = Atomic(true)
+
+    var isLinked: Bool { hasName.load(ordering: .relaxed) }
 
     init(_ bytes: [UInt8] = []) { self.bytes = Mutex(bytes) }
 
@@ -37,6 +40,7 @@ final class IDFilesInMemory: DerivedFileStorage {
     var saved = EventSequence.zero
     var failuresLeft = 0
     var failureCount = 0
+    var openCount = 0
     var freeByteCount: UInt64?
   }
 
@@ -65,6 +69,17 @@ final class IDFilesInMemory: DerivedFileStorage {
 
   var failureCount: Int { state.withLock { $0.failureCount } }
 
+  var openCount: Int { state.withLock { $0.openCount } }
+
+  /// Gives a file's name to a copy, and returns the file itself.
+  func replace(_ range: ClosedRange<EventSequence>) -> File? {
+    state.withLock { state in
+      guard let old = state.complete[range] else { return nil }
+      state.complete[range] = File(old.bytes.withLock { $0 })
+      return old
+    }
+  }
+
   func change(_ range: ClosedRange<EventSequence>, _ body: (inout [UInt8]) -> Void) {
     state.withLock { $0.complete[range] }?.bytes.withLock { body(&$0) }
   }
@@ -77,6 +92,7 @@ final class IDFilesInMemory: DerivedFileStorage {
     _ range: ClosedRange<EventSequence>
   ) throws(DerivedFileProblem) -> any DerivedFile {
     guard let file = state.withLock({ $0.complete[range] }) else { throw .file("missing") }
+    state.withLock { $0.openCount += 1 }
     return file
   }
 
@@ -98,7 +114,8 @@ final class IDFilesInMemory: DerivedFileStorage {
   }
 
   func remove(_ range: ClosedRange<EventSequence>) {
-    state.withLock { $0.complete[range] = nil }
+    state.withLock { $0.complete.removeValue(forKey: range) }?.hasName
+      .store(false, ordering: .relaxed)
   }
 
   func beside(_ work: @escaping @Sendable () -> Void) { start(work) }

@@ -5,6 +5,7 @@ import Glibc
 import HybridTime
 import Ledger
 import LedgerModel
+import Synchronization
 import Testing
 
 @Suite struct ResultsTests {
@@ -243,6 +244,38 @@ import Testing
       return contents(files)
     }
     #expect(all[0] == all[1] && all[0].count > 2)
+  }
+
+  @Test func `a page reads each segment once, and never from a replaced file`() throws {
+    let files = IDFilesInMemory()
+    var pair = pair(seed: 1, files)
+    for number in 0..<14 {
+      try pair.apply(records([try draft("p\(number)", "1", "a", "b")]), startsSegment: true)
+    }
+    func page(_ ledger: borrowing LedgerState) throws -> [UInt64?] {
+      var history = ledger.history(of: AccountKey(name: [0x62], currency: .usd), at: [.number(13)])
+      return try (1...13).reversed().map {
+        try history?.lastEntry(by: .number($0))?.sequence.rawValue
+      }
+    }
+    let expected: [UInt64?] = (1...13).reversed()
+    #expect(try page(pair.ledger) == expected)
+    let before = (opens: files.openCount, reads: files.readCount)
+    #expect(try page(pair.ledger) == expected)
+    #expect(files.openCount == before.opens && files.readCount == before.reads + 13)
+
+    let ranges = files.ranges()
+    let replaced = try #require(files.replace(ranges[3]))
+    replaced.hasName.store(false, ordering: .relaxed)
+    let readCount = replaced.readCount.load(ordering: .relaxed)
+    // This one has another hard link, and was replaced because it is damaged.
+    try #require(files.replace(ranges[5])).bytes.withLock { $0[0] ^= 1 }
+    #expect(try page(pair.ledger) == expected)
+    #expect(replaced.readCount.load(ordering: .relaxed) == readCount)
+    #expect(files.ranges() == ranges && files.openCount == before.opens + 2)
+
+    files.remove(ranges[7])
+    #expect(throws: DerivedFileProblem.self) { try page(pair.ledger) }
   }
 
   @Test func `an entry among a thousand segments takes few reads`() throws {

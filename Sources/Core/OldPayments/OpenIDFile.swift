@@ -12,6 +12,8 @@ final class OpenIDFile<File: LogFile>: DerivedFile {
     self.isDurable = isDurable
   }
 
+  var isLinked: Bool { file.isLinked }
+
   func size() throws(DerivedFileProblem) -> UInt64 {
     try idFiles { () throws(FileError) in try file.size() }
   }

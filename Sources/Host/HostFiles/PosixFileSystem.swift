@@ -230,6 +230,12 @@ package final class PosixFile: LogFile {
     }
   }
 
+  /// Whether the file still has a name.
+  package var isLinked: Bool {
+    var status = stat()
+    return fstat(descriptor, &status) == 0 && status.st_nlink > 0
+  }
+
   /// Returns the length in bytes.
   package func size() throws(FileError) -> UInt64 {
     var status = stat()

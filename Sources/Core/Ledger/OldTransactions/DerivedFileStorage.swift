@@ -63,4 +63,11 @@ package protocol DerivedFile: AnyObject, Sendable {
   func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DerivedFileProblem)
   /// Makes the bytes written so far durable.
   func sync() throws(DerivedFileProblem)
+  /// Whether the file is known to be neither removed nor replaced since it was opened.
+  var isLinked: Bool { get }
+}
+
+extension DerivedFile {
+  /// That is not known by default, so the file is opened anew for each read.
+  package var isLinked: Bool { false }
 }

@@ -6,19 +6,24 @@ package import Bytes
 ///
 /// Of the open segment it has only the rows for the positions that it was made for.
 package struct AccountHistory: Sendable {
+  /// `segment` is 0 for the open one. For `earlier`, see ``RowLookup/found(_:earlier:)``.
+  private typealias Row = (entries: [Entry], segment: Int, earlier: SegmentLinks?)
+
   private let key: Int
   private let storage: any DerivedFileStorage
   private let sealed: [SealedResults]
   private let pageStarts: PageStarts
+  private let openFiles: OpenResultsFiles
   private let links: SegmentLinks
   private let openRows: [(head: EntryRow, bytes: [UInt8])]
-  /// The row that was read last, with the number of its segment, or 0 for the open one.
-  private var cachedRow: (entries: [Entry], segment: Int)?
+  /// The row that was read last.
+  private var cachedRow: Row?
 
   fileprivate init?(_ results: borrowing LedgerResults, key: Int, at positions: [EntryPosition]) {
     guard let storage = results.storage else { return nil }
     (self.key, self.storage) = (key, storage)
     (sealed, pageStarts) = (results.sealed, results.pageStarts)
+    openFiles = results.openFiles
     links = results.links(of: key)
     // An event that a sealed segment has needs no walk back through the open one.
     let last = sealed.last?.events.upperBound
@@ -84,24 +89,24 @@ package struct AccountHistory: Sendable {
 
   private func row(
     for position: EntryPosition
-  ) throws(DerivedFileProblem) -> (entries: [Entry], segment: Int)? {
+  ) throws(DerivedFileProblem) -> Row? {
     let openCount = partition(openRows.count) { openRows[$0].head.begins(by: position) }
     // The rows with rejections begin their numbers again in each segment.
     if openCount > 0, lastPossibleSegment(position) == nil {
       let bytes = openRows[openCount - 1].bytes
-      return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0)
+      return ((try? EntryRow.entries(bytes.span.bytes)) ?? [], 0, nil)
     }
     var links = links
     if let guess = lastPossibleSegment(position) {
       switch try lookup(guess, position) {
-      case .found(let entries): return (entries, guess)
+      case .found(let entries, let earlier): return (entries, guess, earlier)
       case .earlier(let earlier): links = earlier
       case .absent: break
       }
     }
     // Usually the entry is in the previous segment. Otherwise follow the skip list, taking the
     // longest link that still lands after the position.
-    var best: (entries: [Entry], segment: Int)?
+    var best: Row?
     var (level, isFirst) = (0, true)
     while level >= 0 {
       let segment = links[level]
@@ -110,7 +115,7 @@ package struct AccountHistory: Sendable {
         continue
       }
       switch try lookup(segment, position) {
-      case .found(let entries): best = (entries, segment)
+      case .found(let entries, let earlier): best = (entries, segment, earlier)
       case .earlier(let earlier):
         links = earlier
         if isFirst { level = SegmentLinks.levelCount - 1 }
@@ -128,7 +133,7 @@ package struct AccountHistory: Sendable {
       let count = partition(sealed.count) { sealed[$0].events.upperBound < sequence }
       return count < sealed.count ? count + 1 : nil
     }
-    guard let (entries, segment) = cachedRow, segment > 0, let first = entries.first,
+    guard let (entries, segment, _) = cachedRow, segment > 0, let first = entries.first,
       !position.includes(first)
     else { return nil }
     return segment
@@ -137,7 +142,12 @@ package struct AccountHistory: Sendable {
   private func lookup(
     _ segment: Int, _ position: EntryPosition
   ) throws(DerivedFileProblem) -> RowLookup {
-    try sealed[segment - 1].row(key: key, at: position, in: storage, pageStarts)
+    if let cachedRow, cachedRow.segment == segment, let earlier = cachedRow.earlier,
+      let first = cachedRow.entries.first, !position.includes(first)
+    {
+      return .earlier(earlier)
+    }
+    return try sealed[segment - 1].row(key: key, at: position, in: storage, pageStarts, openFiles)
   }
 }
 

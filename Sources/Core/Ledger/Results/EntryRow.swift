@@ -102,6 +102,41 @@ struct EntryRow: Sendable {
   }
 }
 
+/// Skipping a row. Nearly all of its fields are varints, whose ends show without their values.
+extension EntryRow {
+  /// Returns the end of a row of a file, whose ``SegmentLinks`` begin at `start`. Returns nil if
+  /// the row does not end within `bytes`.
+  static func end(ofLinkedRowAt start: Int, in bytes: borrowing RawSpan) -> Int? {
+    bytes.withUnsafeBytes { page in
+      var offset: Int = start
+      /// Returns the next byte, or zero after the end.
+      @inline(__always) func peek() -> UInt8 { offset < page.count ? page[offset] : 0 }
+      @inline(__always) func take() -> UInt8 {
+        defer { offset &+= 1 }
+        return peek()
+      }
+      @inline(__always) func skipVarints(_ count: Int) {
+        var left: Int = count
+        while left > 0 { left &-= Int(~take() >> 7) }
+      }
+      // The links, and the first event.
+      skipVarints(take().nonzeroBitCount &+ 1)
+      // The number of entries, and two or four wide sums.
+      skipVarints(peek() & 1 == 0 ? 5 : 9)
+      while peek() != 0 {
+        if peek() == UInt8(ByteOutput.stepMark) {
+          offset &+= 1
+          let hasTotal: Bool = take() == StepType.adjustHold.rawValue
+          // The member, the two accounts and the change of what is held.
+          skipVarints(hasTotal ? 5 : 4)
+        }
+        skipVarints(2)
+      }
+      return offset < page.count ? offset + 1 : nil
+    }
+  }
+}
+
 /// Writes the parts of a row into memory that has room for them.
 extension ByteOutput {
   /// The integer that announces an ``EntryStep`` before an entry.

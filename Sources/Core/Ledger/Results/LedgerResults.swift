@@ -18,6 +18,7 @@ struct LedgerResults: ~Copyable {
   /// The segments with events that have ended, in order.
   var sealed: [SealedResults] = []
   let pageStarts = PageStarts()
+  let openFiles = OpenResultsFiles()
   /// The sealed segments whose results may not be written to files yet.
   private var unwritten: [SealedResults] = []
   /// For each row key, its skip-list links from the end of ``sealed``. Keys beyond the array have

@@ -3,8 +3,9 @@ import Bytes
 
 /// What a segment has of an account at a position.
 enum RowLookup {
-  /// The last row that starts at or before the position.
-  case found([Entry])
+  /// The last row that starts at or before the position. It comes with the account's links if it is
+  /// known to be the account's first row in the segment.
+  case found([Entry], earlier: SegmentLinks?)
   /// All of the account's entries in the segment come after the position.
   case earlier(SegmentLinks)
   /// The account has no entries in the segment.
@@ -13,7 +14,7 @@ enum RowLookup {
 
 /// The results of one segment in a file (<doc:SegmentResults>). Every byte that is used has been
 /// checked.
-struct ResultsFile {
+struct ResultsFile: Sendable {
   static let pageByteCount = 4096
   /// Where a page has its check.
   static let checkOffset = pageByteCount - 8
@@ -23,12 +24,15 @@ struct ResultsFile {
   fileprivate static let trailerByteCount = 6 * 8
 
   private let file: any DerivedFile
-  private let segment: SegmentFacts
+  let segment: SegmentFacts
   /// The pages with steps. Those before them have rows.
   private let stepPages: Range<UInt64>
   private let stretchCount: Int
   /// The total number of pages. Those after the steps hold the tree of outcomes.
   private var pageCount: UInt64 { stepPages.upperBound + segment.outcomePageCount }
+
+  /// See ``DerivedFile/isLinked``.
+  var isLinked: Bool { file.isLinked }
 
   /// Opens the results of a segment. Throws if the file has others.
   init(_ file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
@@ -111,13 +115,14 @@ struct ResultsFile {
     // The first row of the key may begin the next page.
     for page in max(pages.lowerBound, 1) - 1..<min(pages.lowerBound + 1, pageCount) {
       guard case .absent = result else { break }
-      try visitRows(page: page) { found, links, row, entries in
-        guard found == key else { return found < key }
-        if row.begins(by: position) {
-          result = .found(entries())
-          return true
+      try visitRows(page: page, from: key) { row in
+        guard row.key == key else { return false }
+        if row.head.begins(by: position) {
+          result = .found(row.entries, earlier: row.beginsPage ? nil : row.links)
+        } else {
+          result = .earlier(row.links)
         }
-        if case .absent = result { result = .earlier(links) }
+        // A page has one row of each key.
         return false
       }
     }
@@ -127,8 +132,9 @@ struct ResultsFile {
   /// Returns the first entry of a page, or nil if the page has no row.
   private func start(ofPage page: UInt64) throws(DerivedFileProblem) -> PageStarts.Start? {
     var start: PageStarts.Start?
-    try visitRows(page: page) { key, _, row, _ in
-      start = PageStarts.Start(key: key, number: row.before.entryCount &+ 1, sequence: row.first)
+    try visitRows(page: page) { row in
+      start = PageStarts.Start(
+        key: row.key, number: row.head.before.entryCount &+ 1, sequence: row.head.first)
       return false
     }
     return start
@@ -186,9 +192,9 @@ struct ResultsFile {
     let first = events.lowerBound.rawValue
     var codes = [OutcomeCode?](repeating: nil, count: Int(events.upperBound.rawValue - first) + 1)
     for page in 0..<stepPages.lowerBound {
-      try visitRows(page: page) { key, _, _, entries in
-        for entry in entries() where events.contains(entry.sequence) {
-          let isCode = key == LedgerResults.rejectionsKey && entry.step == nil
+      try visitRows(page: page) { row in
+        for entry in row.entries where events.contains(entry.sequence) {
+          let isCode = row.key == LedgerResults.rejectionsKey && entry.step == nil
           codes[Int(entry.sequence.rawValue - first)] =
             isCode ? Rejection(storedWord: Int64(clamping: entry.minorUnits))?.code : .applied
         }
@@ -198,24 +204,43 @@ struct ResultsFile {
     return codes
   }
 
-  /// Calls `visit` with the key, the links, the head and the entries of each row of a page, until
-  /// it returns false.
+  private struct Row {
+    let key: Int
+    let links: SegmentLinks
+    let head: EntryRow
+    let entries: [Entry]
+    /// Only the first row of a page can continue an earlier row with its key.
+    let beginsPage: Bool
+  }
+
+  /// Calls `visit` with each row of a page from a key on, until it returns false. The rows before
+  /// that key are not decoded.
   private func visitRows(
-    page: UInt64, _ visit: (Int, SegmentLinks, EntryRow, () -> [Entry]) -> Bool
+    page: UInt64, from firstKey: Int = 0, _ visit: (Row) -> Bool
   ) throws(DerivedFileProblem) {
-    let bytes = try readChecked(part: page, count: Self.checkOffset)
-    var (reader, key) = (ByteReader(0..<Self.checkOffset), -1)
+    let checked: [UInt8] = try readChecked(part: page, count: Self.checkOffset)
+    let bytes: RawSpan = checked.span.bytes.extracting(..<Self.checkOffset)
+    var reader = ByteReader(bytes)
+    var key: Int = -1
     do throws(DecodeError) {
-      while !reader.isAtEnd, case let step = try reader.varint(in: bytes.span.bytes), step > 0 {
+      while !reader.isAtEnd, case let step = try reader.varint(in: bytes), step > 0 {
+        let beginsPage: Bool = key < 0
         key &+= Int(truncatingIfNeeded: step)
-        let links = try SegmentLinks(from: segment.number, &reader, in: bytes.span.bytes)
+        if key < firstKey {
+          guard let end = EntryRow.end(ofLinkedRowAt: reader.offset, in: bytes) else {
+            throw .invalidField("results.row", offset: reader.offset)
+          }
+          reader = ByteReader(end..<bytes.byteCount)
+          continue
+        }
+        let links = try SegmentLinks(from: segment.number, &reader, in: bytes)
         guard links[0] < segment.number else { throw .invalidField("results.link", offset: 0) }
-        let start = reader.offset
-        let row = try EntryRow(from: &reader, in: bytes.span.bytes)
-        try row.read(&reader, in: bytes.span.bytes) { _ in }
-        let range = start..<reader.offset
-        let entries = { (try? EntryRow.entries(bytes.span.bytes.extracting(range))) ?? [] }
-        guard visit(key, links, row, entries) else { return }
+        let head = try EntryRow(from: &reader, in: bytes)
+        var entries: [Entry] = []
+        try head.read(&reader, in: bytes) { entries.append($0) }
+        guard
+          visit(Row(key: key, links: links, head: head, entries: entries, beginsPage: beginsPage))
+        else { return }
       }
     } catch { throw .damaged }
   }

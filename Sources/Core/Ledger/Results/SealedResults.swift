@@ -73,7 +73,7 @@ final class UnwrittenResults: @unchecked Sendable {
     guard let row = withExtendedLifetime(self, { rows(keys[place]).rows(for: [position]).last })
     else { return .earlier(keys[place].links) }
     let bytes = row.bytes
-    return .found((try? EntryRow.entries(bytes.span.bytes)) ?? [])
+    return .found((try? EntryRow.entries(bytes.span.bytes)) ?? [], earlier: nil)
   }
 
   func write(to file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
@@ -134,11 +134,19 @@ final class SealedResults: Sendable {
   }
 
   func row(
-    key: Int, at position: EntryPosition, in storage: any DerivedFileStorage, _ starts: PageStarts
+    key: Int, at position: EntryPosition, in storage: any DerivedFileStorage, _ starts: PageStarts,
+    _ open: OpenResultsFiles
   ) throws(DerivedFileProblem) -> RowLookup {
     if let results = unwritten.withLock({ $0 }) { return results.row(key: key, at: position) }
+    if let file = open.file(of: facts) {
+      if let row = try? file.row(key: key, at: position, starts) { return row }
+      // Only the file that has the name now may be judged, and removed if it is damaged.
+      open.keep(nil, of: facts)
+    }
     return try read(storage) { file throws(DerivedFileProblem) in
-      try file.row(key: key, at: position, starts)
+      let row: RowLookup = try file.row(key: key, at: position, starts)
+      open.keep(file, of: facts)
+      return row
     }
   }
 

@@ -247,9 +247,14 @@ package protocol LogFile: AnyObject, Sendable {
   func mapped() throws(FileError) -> MappedBytes?
   /// Whether nobody can change or cut the file.
   var isImmutable: Bool { get }
+  /// Whether the file is known to be neither removed nor replaced since it was opened.
+  var isLinked: Bool { get }
 }
 
 extension LogFile {
+  /// That is not known by default.
+  package var isLinked: Bool { false }
+
   /// Default: somebody can.
   package var isImmutable: Bool { false }
 
