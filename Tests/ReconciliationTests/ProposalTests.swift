@@ -7,7 +7,7 @@ import Testing
 @Suite struct ProposalTests {
   /// The first ones have equal amounts that compete for one match, or batches that come apart.
   private static let bankSeeds =
-    [1053, 1099, 1120, 1191, 15_476_214, 5001, 5237, 5273, 5343, 5448]
+    [1053, 1099, 1120, 1191, 15_476_214, 5001, 5237, 5273, 5343, 5448, 7035]
     + seeds("SYNCPAY_BANK_SEEDS", count: 20)
 
   @Test(arguments: [true, false])

@@ -57,7 +57,7 @@ struct UnmatchedEntries {
       if listed.contains(place) {
         open.append(one)
       } else if one.day > bank.days.upperBound
-        || one.day < result.firstDay && !isSettled && result.earlierEntries != .booked
+        || one.day < result.firstDay && result.mayHaveEarlierInTransit
       {
         unknown.append(one)
       }

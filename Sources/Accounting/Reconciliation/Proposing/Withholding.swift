@@ -164,8 +164,9 @@ struct Withholding {
 
 extension Reconciliation {
   /// This is false if the opening balances show that the bank has booked all earlier entries that
-  /// no item lists.
+  /// no item lists. They show nothing if the statements do not add up, because the bank's opening
+  /// balance may then be wrong by just the amount of such an entry.
   package var mayHaveEarlierInTransit: Bool {
-    unmatched.carried != 0 && earlierEntries != .booked
+    unmatched.carried != 0 && earlierEntries != .booked || remainder.inStatements != 0
   }
 }
