@@ -22,6 +22,27 @@ import Testing
     reader = LogReader(files, directory: directory, positions: positions)
   }
 
+  /// A ledger that replays the log reads the payments that captures and refunds refer to.
+  @Test func `the visitor of a recovery can read the batch before the one that it gets`() throws {
+    var leader = SampleLeader()
+    let small = (0..<100).map { leader.batch([UInt8](repeating: $0, count: 20), count: 1) }
+    let files = try MemoryFileSystem.log(small, sealing: false)
+    let positions = LogPositions()
+    let reader = LogReader(files, directory: directory, positions: positions)
+    var (announced, read) = ([LogIndex](), [[UInt8]]())
+    _ = try MemoryStore.openItemwise(
+      files, directory: directory, clusterID: cluster, recovery: RecoveryOptions(),
+      positions: positions
+    ) { item in
+      if case .upcoming(let batches) = item { announced += batches.map(\.index) }
+      guard case .batch(let batch) = item, batch.index > LogIndex(1) else { return }
+      #expect(announced.contains(batch.index))
+      read += try reader.batches(from: LogIndex(batch.index.rawValue - 1), byteLimit: 1).map(
+        \.bytes)
+    }
+    #expect(read == small.dropLast().map(\.bytes))
+  }
+
   /// Finds a batch by its last event, and returns the number of reads.
   private func readCount(_ number: Int) throws -> Int {
     let before = files.readCount

@@ -112,18 +112,16 @@ struct Recovery<FS: LogFileSystem> {
     try prepared.forEach { step throws(LogError) in
       switch step {
       case .run(let headers, var offset, let visited):
-        for header in headers { try requireSameHistory(header) }
-        if let first = visited.first {
-          var reached: LogIndex = first.index
-          do {
-            if visited.count > 1 { try visit(.upcoming(visited)) }
-            for batch in visited {
-              reached = batch.index
-              try visit(.batch(batch))
-            }
-          } catch { throw .stopped(at: reached, error) }
-        }
+        var rest: ArraySlice<Batch> = visited[...]
         for header in headers {
+          try requireSameHistory(header)
+          if let batch = rest.first, batch.index == header.index {
+            do {
+              if rest.count == visited.count, rest.count > 1 { try visit(.upcoming(visited)) }
+              try visit(.batch(rest.removeFirst()))
+            } catch { throw .stopped(at: header.index, error) }
+          }
+          // The visitor of the next batch may read this one.
           positions.append(header, in: start.id, at: UInt64(offset))
           offset += header.batchByteCount
         }
