@@ -4,10 +4,33 @@ import Glibc
 
 /// Gives the accounts that the index has met lately small numbers, so that a step needs no name.
 struct AccountSlots {
+  /// The terms of an account. They are kept inline, so that a step reads one cache line for them.
+  struct Terms {
+    /// The name, the currency and the prefixes.
+    static var countMax: Int { 2 + IndexedTerms.prefixDepthMax }
+
+    /// The seed for amounts in the account's currency.
+    let amountSeed: UInt64
+    private let count: Int
+    private var hashes = InlineArray<6, UInt64>(repeating: 0)
+
+    init(of key: AccountKey) {
+      precondition(Self.countMax == 6)
+      let all: ArraySlice<SearchTerm> = SearchTerm.of(key).prefix(Self.countMax)
+      amountSeed = SearchTerm(amount: 0, key.currency).seed
+      count = all.count
+      for (place, term) in all.enumerated() { hashes[place] = term.hash }
+    }
+
+    func add(to rows: inout TermRows) {
+      for place in 0..<count { rows.add(hashes[place]) }
+    }
+  }
+
   /// The account of each slot.
   private(set) var keys: [AccountKey] = []
-  /// By slot: the hashes of the account's terms, and the seed for amounts in its currency.
-  private(set) var terms: [(hashes: [UInt64], amountSeed: UInt64)] = []
+  /// The terms of each slot.
+  private(set) var terms: [Terms] = []
   /// The slots, keyed by the hash of the account's name. After a collision, an account takes the
   /// next free hash.
   private var byHash: [UInt64: Int] = [:]
@@ -37,9 +60,7 @@ struct AccountSlots {
     let key: AccountKey = AccountKey(name: Array(bytes[name]), currency: currency)
     byHash[hash] = keys.count
     keys.append(key)
-    // The name and the currency come before the prefixes.
-    let own: ArraySlice<SearchTerm> = SearchTerm.of(key).prefix(2 + IndexedTerms.prefixDepthMax)
-    terms.append((own.map(\.hash), SearchTerm(amount: 0, currency).seed))
+    terms.append(Terms(of: key))
     return keys.count - 1
   }
 

@@ -80,27 +80,28 @@ struct TermRows {
   private static let lookBackCount: Int = 16
 
   private(set) var words: [UInt64] = []
-  private var starts: [(sequence: Int, word: Int)] = []
-
   /// Each operation's sequence, and the range of bytes of its words.
-  var rows: [(number: Int, blob: Range<Int>)] {
-    starts.indices.map { place in
-      let end: Int = place + 1 < starts.count ? starts[place + 1].word : words.count
-      return (starts[place].sequence, 8 * starts[place].word..<8 * end)
-    }
+  private(set) var rows: [(number: Int, blob: Range<Int>)] = []
+
+  /// Creates empty rows with room for about so many.
+  init(rowCount: Int = 0, wordCount: Int = 0) {
+    rows.reserveCapacity(rowCount)
+    words.reserveCapacity(wordCount)
   }
 
   /// Precondition: events ascend, and each gets a term.
   mutating func begin(_ sequence: EventSequence) {
-    assert(starts.last?.sequence ?? 0 < Int(sequence.rawValue), "the events must ascend")
-    starts.append((Int(sequence.rawValue), words.count))
+    assert(rows.last?.number ?? 0 < Int(sequence.rawValue), "the events must ascend")
+    rows.append((Int(sequence.rawValue), 8 * words.count..<8 * words.count))
   }
 
   mutating func add(_ hash: UInt64) {
-    let (sequence, start) = starts[starts.count - 1]
+    let (sequence, blob) = rows[rows.count - 1]
+    let start: Int = blob.lowerBound / 8
     let word: UInt64 = SearchTerm.word(hash, at: UInt64(sequence))
     for place in max(start, words.count - Self.lookBackCount)..<words.count
     where words[place] == word { return }
     words.append(word)
+    rows[rows.count - 1].blob = blob.lowerBound..<8 * words.count
   }
 }

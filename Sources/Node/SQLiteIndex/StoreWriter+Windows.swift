@@ -50,7 +50,11 @@ extension StoreWriter {
   /// that it takes from another operation. Precondition: the window's sums were added last.
   package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
     let (hashes, accounts): ([UInt64], AccountSlots) = (window.hashes, accounts)
-    var rows: TermRows = TermRows()
+    var rows = TermRows(
+      rowCount: window.operations.count, wordCount: hashes.count + 4 * window.steps.count)
+    // In loops of their own, the processor waits for the memory of many accounts at once.
+    let slots: [(Int, Int)?] = window.steps.map(accounts.slots)
+    let seeds: [UInt64] = slots.map { $0.map { accounts.terms[$0.0].amountSeed } ?? 0 }
     for one in window.operations where one.outcome != .retry {
       rows.begin(one.sequence)
       for place in one.terms { rows.add(hashes[place]) }
@@ -60,18 +64,16 @@ extension StoreWriter {
       }
       for leg in one.legs { for hash in inherited[leg] ?? [] { rows.add(hash) } }
       for place in one.steps {
-        guard let (sender, receiver) = accounts.slots(of: window.steps[place]) else {
-          throw DerivedFileProblem.damaged
-        }
-        let (step, seed): (Entry, UInt64) = (window.steps[place], accounts.terms[sender].amountSeed)
+        guard let (sender, receiver) = slots[place] else { throw DerivedFileProblem.damaged }
+        let (step, seed): (Entry, UInt64) = (window.steps[place], seeds[place])
         rows.add(SearchTerm.hash(amount: step.statedUnits, seed: seed))
         // The records of captures, voids and refunds do not name their accounts.
         guard step.type != .payment, step.type != .hold else { continue }
         if let units = one.total?.minorUnits(of: accounts.keys[sender].currency) {
           rows.add(SearchTerm.hash(amount: units, seed: seed))
         }
-        for hash in accounts.terms[sender].hashes { rows.add(hash) }
-        for hash in accounts.terms[receiver].hashes { rows.add(hash) }
+        accounts.terms[sender].add(to: &rows)
+        accounts.terms[receiver].add(to: &rows)
       }
     }
     try self.add(rows)

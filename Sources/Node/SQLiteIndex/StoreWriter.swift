@@ -108,9 +108,9 @@ package final class StoreWriter: @unchecked Sendable {
   /// Makes operations searchable. Precondition: the terms are on, and events ascend.
   func add(_ rows: TermRows) throws {
     try begin()
+    let words: [UInt64] = rows.words
     try database.run(
-      "INSERT INTO terms (rowid, words) VALUES (?, ?)", rows: rows.rows,
-      in: rows.words.withUnsafeBytes { Array($0) })
+      "INSERT INTO terms (rowid, words) VALUES (?, ?)", rows: rows.rows, in: words.span.bytes)
     wordByteCount += 8 * rows.words.count
   }
 

@@ -142,7 +142,9 @@ package final class Database {
 
   /// Runs a statement without a result once for each row, with its number and its range of `bytes`
   /// as the two values. Precondition: no range is empty.
-  package func run(_ text: String, rows: [(number: Int, blob: Range<Int>)], in bytes: [UInt8])
+  package func run(
+    _ text: String, rows: [(number: Int, blob: Range<Int>)], in bytes: borrowing RawSpan
+  )
     throws
   {
     guard let statement = try prepared(text) else { return }

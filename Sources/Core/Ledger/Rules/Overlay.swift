@@ -235,17 +235,15 @@ struct Overlay: Sendable {
         type, member: member, sender: number(of: parties.sender),
         receiver: number(of: parties.receiver), heldChange: heldChange, holdTotal: holdTotal)
     func post(_ side: EntrySide, to slot: Int) {
-      guard var state = slots[slot].state else { preconditionFailure("the account is open") }
-      state.sums.post(side, minorUnits, step)
-      state.openHoldCount &+= UInt32(truncatingIfNeeded: holdCount)
-      slots[slot].state = state
+      // In place, because a copy of the whole state would cost more than the posting.
+      guard let sums = slots[slot].state?.post(side, minorUnits, step, holdCount: holdCount) else {
+        preconditionFailure("the account is open")
+      }
       entries.append(
         (
           slot,
-          Entry(
-            sums: state.sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
-        )
-      )
+          Entry(sums: sums, sequence: sequence, minorUnits: minorUnits, side: side, step: step)
+        ))
     }
     post(.debit, to: parties.sender)
     post(.credit, to: parties.receiver)
@@ -257,6 +255,18 @@ struct Overlay: Sendable {
     StepFacts(
       type, id: StepID(sequence, member: member), sender: number(of: parties.sender),
       receiver: number(of: parties.receiver), minorUnits: minorUnits)
+  }
+}
+
+extension AccountState {
+  /// Makes an entry, and returns the sums after it.
+  @inline(__always)
+  fileprivate mutating func post(
+    _ side: EntrySide, _ minorUnits: Int128, _ step: EntryStep?, holdCount: Int
+  ) -> AccountSums {
+    sums.post(side, minorUnits, step)
+    openHoldCount &+= UInt32(truncatingIfNeeded: holdCount)
+    return sums
   }
 }
 
