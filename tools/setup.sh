@@ -106,9 +106,6 @@ release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/
 # optimizes. SwiftPM's release configuration is the base, because it compiles a module in one piece.
 quick=("${release[@]}" --scratch-path .build/quick.swiftpm -Xswiftc -DSYNCPAY_QUICK -Xswiftc -use-ld=lld)
 
-# The kernel can map a program's code with huge pages only if it is aligned to 2 MiB.
-release+=(-Xlinker -zmax-page-size=2097152)
-
 # build_kind KIND ARGUMENT...: builds the kind quick, release or debug. Sets BIN to the directory of
 # its programs, to which .build/KIND links.
 build_kind() {

@@ -93,7 +93,6 @@ package struct NodeArguments: ParsableArguments {
     raiseDescriptorLimit()
     if let problem = descriptorProblem { throw failure(problem) }
     HostMemory.keepFreed()
-    if BuildMode.current == .release, loaded.sandbox == nil { CodePages.requestHugePages() }
     // Closing the terminal does not end the node.
     signal(SIGHUP, SIG_IGN)
     // No other user may open the administration socket, or anything else that the node creates.
