@@ -125,7 +125,7 @@ def card_operations_are_refused(cluster: Cluster) -> None:
         (9, ["accounts", "open", "limited", "--spending-limit=1", "--per=year"]),
         (9, ["accounts", "set", "absent", "--spending-limits=day=1", "--spending-limits=week=2"]),
         (9, ["accounts", "set", "absent", "--spending-limit=1", "--per=day", "--restore-released"]),
-        (9, ["group", str(legs), "--total=1"]),
+        (9, ["group", f"--file={legs}", "--total=1"]),
     ]
     for node in cluster.running():
         for words in (words for level, words in commands if cluster.old_level < level):
