@@ -33,6 +33,9 @@ private struct StampGroup: Sendable {
 final class StampReader {
   /// Number of stamps that are evaluated together.
   private static var groupCount: Int { 1 << 14 }
+  /// The maximum number of batches in a group. A header is five times as large as a stamp, and the
+  /// memory of larger groups would come from the kernel each time.
+  private static var batchCountMax: Int { 2048 }
 
   /// The pass, which one thread at a time uses.
   private final class SharedPass: Sendable {
@@ -108,7 +111,9 @@ final class StampReader {
         header: header, change: MembershipChange(firstOf: records), end: group.samples.count,
         counts: group.samples.count > start
           || period?.contains(header.stamp.correctedNanoseconds) ?? true))
-    if group.samples.count >= Self.groupCount { handOver() }
+    if group.samples.count >= Self.groupCount || group.batches.count >= Self.batchCountMax {
+      handOver()
+    }
   }
 
   /// Returns whether a stamp is in the period, and remembers what a step is measured against.
@@ -127,9 +132,10 @@ final class StampReader {
   }
 
   private func handOver() {
-    groups.add(group)
-    group = StampGroup()
-    group.samples.reserveCapacity(Self.groupCount + Self.groupCount / 8)
+    let full: StampGroup = exchange(&group, with: StampGroup())
+    group.samples.reserveCapacity(full.samples.count + full.samples.count / 8)
+    group.batches.reserveCapacity(full.batches.count)
+    groups.add(full)
   }
 
   /// The evaluated stamps, after the last batch.
