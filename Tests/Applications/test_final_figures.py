@@ -113,7 +113,7 @@ def test_a_new_zone_ends_the_cursors_of_movements_from_before_it(start):
 @pytest.mark.parametrize(
     ("level", "moment", "status", "words"),
     [
-        (8, "/v1/periods/close", 1, "period_changed"),
+        (9, "/v1/periods/close", 1, "period_changed"),
         (6, "/v1/trial-balance", 1, "changed meanwhile"),
         (6, "/v1/periods/close", 0, "changed just before the closing"),
     ],
@@ -121,7 +121,7 @@ def test_a_new_zone_ends_the_cursors_of_movements_from_before_it(start):
 def test_a_closing_locks_the_figures_shown_or_says_so(
     start, tmp_path, level, moment, status, words
 ):
-    cluster = start(1) if level == 8 else released_node(start, tmp_path)
+    cluster = start(1) if level == 9 else released_node(start, tmp_path)
     http = cluster.http()
     periods = read(http, "/v1/periods")
     day = str(
