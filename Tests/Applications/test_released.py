@@ -1,5 +1,6 @@
 """What a release offered or stored stays: see data/released."""
 
+import datetime
 import importlib
 import inspect
 import json
@@ -157,8 +158,16 @@ def test_the_openapi_document_only_grows(file, start):
     assert len(breaks(old, new)) == 3
 
 
+def is_past(moment):
+    return moment and datetime.datetime.fromisoformat(moment) <= datetime.datetime.now(datetime.UTC)
+
+
 def keeps(old, new):
     """Answers may gain fields, and their sentences may change."""
+    if isinstance(old, dict) and is_past(old.get("resets")):
+        # A spending limit has begun a new period since the recording.
+        lasting = {key: value for key, value in old.items() if key not in ("spent", "resets")}
+        return keeps(lasting, new) and float(new["spent"]) == 0 and new["resets"] > old["resets"]
     if isinstance(old, dict):
         return isinstance(new, dict) and all(
             key in new and (key == "error" or keeps(value, new[key])) for key, value in old.items()
