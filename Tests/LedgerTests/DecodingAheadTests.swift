@@ -60,7 +60,8 @@ import Testing
       try early.apply(records(opening))
     }
     #expect(early.ledger.accounts.isLarge == (accountCount > 12))
-    var (expectedCount, takenCount) = (0, 0)
+    var expectedCount = 0
+    var takenCount = 0
     for _ in 0..<25 {
       var batches: [(bytes: [UInt8], now: Stamp)] = []
       early.ledger.beginRun()

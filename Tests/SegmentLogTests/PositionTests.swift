@@ -29,7 +29,8 @@ import Testing
     let files = try MemoryFileSystem.log(small, sealing: false)
     let positions = LogPositions()
     let reader = LogReader(files, directory: directory, positions: positions)
-    var (announced, read) = ([LogIndex](), [[UInt8]]())
+    var announced = [LogIndex]()
+    var read = [[UInt8]]()
     _ = try MemoryStore.openItemwise(
       files, directory: directory, clusterID: cluster, recovery: RecoveryOptions(),
       positions: positions

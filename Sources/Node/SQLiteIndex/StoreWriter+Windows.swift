@@ -65,7 +65,8 @@ extension StoreWriter {
       for leg in one.legs { for hash in inherited[leg] ?? [] { rows.add(hash) } }
       for place in one.steps {
         guard let (sender, receiver) = slots[place] else { throw DerivedFileProblem.damaged }
-        let (step, seed): (Entry, UInt64) = (window.steps[place], seeds[place])
+        let step: Entry = window.steps[place]
+        let seed: UInt64 = seeds[place]
         rows.add(SearchTerm.hash(amount: step.statedUnits, seed: seed))
         // The records of captures, voids and refunds do not name their accounts.
         guard step.type != .payment, step.type != .hold else { continue }

@@ -129,7 +129,8 @@ struct LedgerCheck: ~Copyable {
     _ header: borrowing BatchHeader, _ records: borrowing RawSpan, at offset: UInt64
   ) throws(LogError) {
     guard replay.fault == nil else { return }
-    let (index, current) = (header.index, applied.count - 1)
+    let index: LogIndex = header.index
+    let current: Int = applied.count - 1
     let markCount: UInt32 = state.cluster.restores.count
     let reason: String?
     do throws(LedgerError) {

@@ -96,17 +96,20 @@ final class SegmentChecker {
   }
 
   private func note(_ checked: CheckedRun) {
-    let (segment, leaves) = (check.segment, checked.run.leaves)
+    let segment: ScannedSegment = check.segment
+    let leaves: [Digest256] = checked.run.leaves
     part.extend(to: Int(checked.offset) + checked.run.byteCount, of: segment)
     if check.firstTerm == nil { check.firstTerm = checked.run.headers[0].term }
-    var (added, end): (Int, Int) = (0, 0)
+    var added: Int = 0
+    var end: Int = 0
     checked.forEach { header, _, offset in
       check.places.append(
         BatchPlace(header, segment: 0, offset: Int(offset)), byteCount: header.batchByteCount,
         in: segment)
       end += header.count
       guard marking.contains(header.index) else { return }
-      pendingLeaves += leaves[exchange(&added, with: end)..<end]
+      pendingLeaves += leaves[added..<end]
+      added = end
       addPendingLeaves()
       check.marks[header.index] = CheckpointMark(
         hash: header.hash, lastSequence: header.lastSequence, root: tree?.frontier.root)

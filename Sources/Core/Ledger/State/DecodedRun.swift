@@ -94,7 +94,8 @@ extension LedgerState {
     if run.prefetchedCount <= run.passedCount { prefetchRun() }
     run.passedCount += 1
     forgetDecoded()
-    let (start, end): (DecodedRun.Marks, DecodedRun.Marks) = (known.start, known.end)
+    let start: DecodedRun.Marks = known.start
+    let end: DecodedRun.Marks = known.end
     decoded.append(contentsOf: run.events.elements(start.event..<end.event))
     names.append(contentsOf: run.names.elements(start.name..<end.name))
     operations.append(contentsOf: run.operations.elements(start.operation..<end.operation))

@@ -41,7 +41,8 @@ package struct BatchRun: Sendable {
   package func forEach<E: Error>(
     _ body: (borrowing BatchHeader, borrowing RawSpan) throws(E) -> Bool
   ) throws(E) -> Bool {
-    let (all, headers): (RawSpan, Span<BatchHeader>) = (records.span.bytes, headers.span)
+    let all: RawSpan = records.span.bytes
+    let headers: Span<BatchHeader> = headers.span
     var start: Int = 0
     for place in headers.indices {
       let end: Int = start + headers[place].recordsByteCount
@@ -53,7 +54,9 @@ package struct BatchRun: Sendable {
 
   /// Returns the batches. `bytes` begin with the first one.
   func batches(in bytes: borrowing RawSpan) -> [Batch] {
-    var (offset, start, leaf): (Int, Int, Int) = (0, 0, 0)
+    var offset: Int = 0
+    var start: Int = 0
+    var leaf: Int = 0
     var batches: [Batch] = []
     batches.reserveCapacity(headers.count)
     for header in headers {
@@ -77,7 +80,8 @@ package struct BatchRun: Sendable {
     in bytes: borrowing RawSpan, countMax: Int = countMax, _ decode: (Int) -> BatchHeader?
   ) -> [BatchHeader] {
     var headers: [BatchHeader] = []
-    var (offset, recordsByteCount): (Int, Int) = (0, 0)
+    var offset: Int = 0
+    var recordsByteCount: Int = 0
     while headers.count < countMax, max(offset, recordsByteCount) < byteCountMax,
       let outline = BatchHeader.Outline(at: offset, in: bytes), outline.count < largeEventCount,
       outline.batchByteCount <= bytes.byteCount - offset, let header = decode(offset)
@@ -107,7 +111,9 @@ struct RunOpener {
     guard !headers.isEmpty else { return nil }
     var records: [UInt8] = []
     records.reserveCapacity(headers.indices.reduce(0) { $0 + headers[$1].recordsByteCount })
-    var (offset, eventCount, count): (Int, Int, Int) = (0, 0, 0)
+    var offset: Int = 0
+    var eventCount: Int = 0
+    var count: Int = 0
     while count < headers.count {
       let end: Int = offset + headers[count].batchByteCount
       guard
@@ -141,7 +147,8 @@ struct RunOpener {
     -> Int
   {
     let all: [Digest256] = leaves.hashes
-    var (offset, leaf): (Int, Int) = (0, 0)
+    var offset: Int = 0
+    var leaf: Int = 0
     for place in headers.indices {
       let end: Int = leaf + headers[place].count
       messages.append(

@@ -117,7 +117,8 @@ struct BatchesAhead {
     }
     guard let run = runs.open(headers, in: bytes, &decompressor) else { return }
     groupLeaves = run.leaves
-    var (offset, leaf): (Int, Int) = (0, 0)
+    var offset: Int = 0
+    var leaf: Int = 0
     run.forEach { header, records in
       ready.append(
         Opened(header, bytes.extracting(droppingFirst: offset), records: records, firstLeaf: leaf))

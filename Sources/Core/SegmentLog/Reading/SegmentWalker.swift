@@ -67,7 +67,8 @@ struct SegmentWalker: ~Copyable {
   /// a fault; ``next(in:)`` then reads it.
   mutating func nextRun(in bytes: borrowing RawSpan) -> BatchRun? {
     guard offset < bytes.byteCount else { return nil }
-    var (link, checked): (SegmentSummary.Link, AdjacentHeaders) = (summary.link, headers)
+    var link: SegmentSummary.Link = summary.link
+    var checked: AdjacentHeaders = headers
     headers = AdjacentHeaders()
     let run: BatchRun? = opener.openRun(at: offset, in: bytes) {
       guard let header = try? checked.decode(at: $0, in: bytes), (try? link.check(header)) != nil

@@ -89,7 +89,8 @@ struct ReplayBenchmark: Sendable {
       case .upcoming(let batches):
         ledger.beginRun()
         for batch in batches {
-          let (header, records) = (batch.header, batch.records)
+          let header: BatchHeader = batch.header
+          let records: [UInt8] = batch.records
           ledger.addToRun(
             first: header.firstSequence, count: header.count, records: records.span.bytes,
             batchHash: header.hash)
