@@ -271,7 +271,8 @@ import Testing
     #expect(try page(pair.ledger) == expected)
     let before = (opens: files.openCount, reads: files.readCount)
     #expect(try page(pair.ledger) == expected)
-    #expect(files.openCount == before.opens && files.readCount == before.reads + 13)
+    // Of each file, one page and the trailer are read.
+    #expect(files.openCount == before.opens && files.readCount == before.reads + 2 * 13)
 
     let ranges = files.ranges()
     let replaced = try #require(files.replace(ranges[3]))
@@ -285,6 +286,30 @@ import Testing
 
     files.remove(ranges[7])
     #expect(throws: DerivedFileProblem.self) { try page(pair.ledger) }
+  }
+
+  @Test(arguments: ["cut", "extended", "overwritten"])
+  func `an open file whose end was changed counts as damaged`(change: String) throws {
+    let files = IDFilesInMemory()
+    var pair = pair(seed: 1, files)
+    for number in 0..<3 {
+      try pair.apply(records([try draft("p\(number)", "1", "a", "b")]), startsSegment: true)
+    }
+    func first(_ ledger: borrowing LedgerState) throws -> UInt64? {
+      var history = ledger.history(of: AccountKey(name: [0x62], currency: .usd), at: [.number(1)])
+      return try history?.lastEntry(by: .number(1))?.sequence.rawValue
+    }
+    #expect(try first(pair.ledger) == 1)
+    let range = files.ranges()[0]
+    files.change(range) { bytes in
+      switch change {
+      case "cut": bytes.removeLast()
+      case "extended": bytes.append(0)
+      default: bytes[bytes.count - 1] ^= 1
+      }
+    }
+    #expect(throws: DerivedFileProblem.damaged) { try first(pair.ledger) }
+    #expect(!files.ranges().contains(range))
   }
 
   @Test func `an entry among a thousand segments takes few reads`() throws {

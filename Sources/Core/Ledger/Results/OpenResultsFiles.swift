@@ -10,12 +10,12 @@ final class OpenResultsFiles: Sendable {
 
   private let slots = Mutex([ResultsFile?](repeating: nil, count: countMax))
 
-  /// Returns the open file of a segment, unless it has been removed or replaced since.
+  /// Returns the open file of a segment, unless it has been removed, replaced or cut since.
   func file(of segment: SegmentFacts) -> ResultsFile? {
     guard let file = slots.withLock({ $0[segment.number % Self.countMax] }),
       file.segment.digest == segment.digest
     else { return nil }
-    if file.isLinked { return file }
+    if file.isCurrent { return file }
     keep(nil, of: segment)
     return nil
   }

@@ -28,19 +28,20 @@ struct ResultsFile: Sendable {
   /// The pages with steps. Those before them have rows.
   private let stepPages: Range<UInt64>
   private let stretchCount: Int
+  private let trailer: [UInt8]
   /// The total number of pages. Those after the steps hold the tree of outcomes.
   private var pageCount: UInt64 { stepPages.upperBound + segment.outcomePageCount }
 
-  /// See ``DerivedFile/isLinked``.
-  var isLinked: Bool { file.isLinked }
+  /// Whether opening the file again would give the same: it is neither removed nor replaced, and
+  /// still ends with its trailer.
+  var isCurrent: Bool { file.isLinked && (try? Self.end(of: file)) == trailer }
 
   /// Opens the results of a segment. Throws if the file has others.
   init(_ file: any DerivedFile, of segment: SegmentFacts) throws(DerivedFileProblem) {
     self.file = file
     self.segment = segment
-    let size = try file.size()
-    guard size >= Self.trailerByteCount else { throw .damaged }
-    let trailer = try file.bytes(at: size - UInt64(Self.trailerByteCount), Self.trailerByteCount)
+    let trailer: [UInt8] = try Self.end(of: file)
+    self.trailer = trailer
     func word(_ number: Int) -> UInt64 {
       UInt64(trailer.span.bytes.unsafeLoadUnaligned(fromByteOffset: 8 * number, as: UInt32.self))
     }
@@ -48,6 +49,13 @@ struct ResultsFile: Sendable {
     stretchCount = Int(word(4))
     guard trailer == Self.trailer(of: segment, stepPages: stepPages, stretchCount: stretchCount)
     else { throw .damaged }
+  }
+
+  /// Returns the last bytes of a file, which should be its trailer.
+  private static func end(of file: any DerivedFile) throws(DerivedFileProblem) -> [UInt8] {
+    let size: UInt64 = try file.size()
+    guard size >= trailerByteCount else { throw .damaged }
+    return try file.bytes(at: size - UInt64(trailerByteCount), trailerByteCount)
   }
 
   static func trailer(
