@@ -81,6 +81,30 @@ import Testing
     #expect(throws: AuditError.self) { try openLog(cluster.all).skew(SkewOptions()) }
   }
 
+  @Test func `a changed hash is blamed on its own batch, and not on the next one`() throws {
+    let cluster = try cluster()
+    let path = cluster.segment(1, first: 9)
+    let start = SegmentHeader.byteCount
+    var header = Array(try fileBytes(path)[start..<start + BatchHeader.byteCount])
+    // A byte of the hash changes, and the header's check is made to fit.
+    header[200] ^= 1
+    let checked = Array(header[8..<228])
+    let check = Digest256Hasher.digest(checked.span.bytes).withBytes { Array($0.prefix(8)) }
+    header.replaceSubrange(228..., with: check)
+    try files.open(path, .update).write(header.span.bytes, at: UInt64(start))
+    let errors = [
+      #expect(throws: AuditError.self) { try balances([cluster.data(1)]) },
+      #expect(throws: AuditError.self) { try openLog([cluster.data(1)]).skew(SkewOptions()) },
+    ]
+    for error in errors {
+      guard case .unreadable(let index, _)? = error else {
+        Issue.record("\(String(describing: error))")
+        continue
+      }
+      #expect(index == LogIndex(9))
+    }
+  }
+
   @Test func `a log without its beginning is cut, and other logs complete it`() throws {
     let cluster = try cluster()
     let whole = try balances(cluster.all)

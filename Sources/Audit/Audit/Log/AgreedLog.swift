@@ -159,7 +159,12 @@ package final class AgreedLog<Files: LogFileSystem> {
 
   /// Throws if the log certainly continued beyond these files. Every report on the whole log calls
   /// this.
-  package func requireEnd() throws(AuditError) { if let shortfall { throw shortfall } }
+  package func requireEnd() throws(AuditError) {
+    guard let shortfall else { return }
+    // If the last batch's own hash was changed, the headers show that only at the next batch.
+    if case .unreadable = shortfall, !base.isEmpty { _ = try load(lastIndex) }
+    throw shortfall
+  }
 
   /// Throws if the log does not begin with its first batch.
   package func requireBeginning() throws(AuditError) {
