@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints the exact versions and the licences of the libraries in the programs of this checkout.
-# Package.resolved is not in the repository, so this is the record of what a package was built from.
+# This is the record of what a package was built from, whether or not Package.resolved is committed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
