@@ -219,6 +219,27 @@ import Testing
     }
   }
 
+  @Test func `a period after a long history replays it only for the effects`() throws {
+    var log = TrueLog(seed: 5)
+    try log.pay(count: 300)
+    try log.set([], to: 0, pause: 200 * Self.second)
+    var options = SkewOptions()
+    options.period = log.now..<Int64.max
+    log.clocks[1].offset += Self.second / 2
+    try log.pay(count: 30)
+    try log.cluster.write(1, log.cluster.batches, seals: false)
+    func episode() throws -> ClockEpisode {
+      let episodes = try openLog(log.cluster.all).skew(options).episodes
+      return try #require(episodes.first { $0.node == NodeID(2) })
+    }
+    options.heldByteCountMax = 310_000
+    #expect(try episode().sentence.hasSuffix("it would have cost nothing."))
+    options.heldByteCountMax = 290_000
+    #expect(try episode().cost == nil && episode().sentence.contains("--effects"))
+    options.effectsOf = .raw
+    #expect(try episode().sentence.hasSuffix("it would have cost nothing."))
+  }
+
   @Test(arguments: [1, 2, 3] as [UInt64])
   func `an ordinary log loses no certainty`(seed: UInt64) throws {
     let log = try log(nil, seed: seed)

@@ -42,10 +42,16 @@ extension AgreedLog {
   }
 
   /// Gives each episode what it would have cost to order by its wrong clock. `movedCount` is the
-  /// number of operations that this moves.
+  /// number of operations that this moves. The costs need a replay of all earlier events, so a
+  /// period after a long history gets them only together with the effects.
   func addCosts(
     to episodes: inout [ClockEpisode], movedCount: Int, _ options: SkewOptions, in scope: SkewScope
   ) throws(AuditError) {
+    if scope.period != nil, options.effectsOf == nil, let first = base.place(scope.first),
+      !fits(eventsBefore: first.firstSequence, options)
+    {
+      return
+    }
     let busy: [Int] = episodes.indices.filter { episodes[$0].operationCount > 0 }
     for place in busy { episodes[place].cost = ClockEpisode.Cost() }
     guard movedCount > 0 || scope.period != nil,
@@ -108,11 +114,14 @@ extension AgreedLog {
       guard stamps.contains(where: { span($0).overlaps(reach) }) else { return }
       found = found.hull(header.index...header.index)
     }
-    let eventCount: UInt64 = try withBatch(found.upperBound) { header, _ in
-      header.sequenceAfter.rawValue
-    }
-    let fits: Bool = eventCount <= UInt64(options.heldByteCountMax) / Self.eventByteCount
-    return (fits ? base.firstIndex : found.lowerBound)...found.upperBound
+    let next: EventSequence = try withBatch(found.upperBound) { header, _ in header.sequenceAfter }
+    let first: LogIndex = fits(eventsBefore: next, options) ? base.firstIndex : found.lowerBound
+    return first...found.upperBound
+  }
+
+  /// Whether the options' memory suffices to replay the log up to this event.
+  private func fits(eventsBefore end: EventSequence, _ options: SkewOptions) -> Bool {
+    end.rawValue <= UInt64(options.heldByteCountMax) / Self.eventByteCount
   }
 
   /// Replays the log, and keeps as many of these batches as fit into the options' memory.

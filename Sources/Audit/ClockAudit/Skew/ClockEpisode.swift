@@ -91,7 +91,7 @@ struct ClockEpisode: Sendable {
 
   private var costSentence: String {
     guard operationCount > 0 else { return " It received no operation then." }
-    guard let cost else { return "" }
+    guard let cost else { return " Add --effects raw to see what it would have cost." }
     let limit: String = cost.isComplete ? "" : ", as far as --memory allowed a comparison"
     guard cost.changedCount > 0 else { return " Uncorrected, it would have cost nothing\(limit)." }
     return " Uncorrected, it would have changed the result of "
