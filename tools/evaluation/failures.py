@@ -77,7 +77,7 @@ def failover(lab: Lab) -> list[Table]:
             "next payment, median": [own[0]["median_ms"] for own in rows.values()],
             "longest wait of a client, p90": [own[1]["p90_ms"] for own in rows.values()],
         }
-        return Panel(title, axis, list(rows), series)
+        return Panel(title, axis, [name.replace(", ", ",\n") for name in rows], series)
 
     draw(
         lab, "failover",
