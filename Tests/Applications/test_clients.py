@@ -349,6 +349,11 @@ SCENARIOS = {
         tries(g.other_status(409), g.passed),
         ("send d,poor,1,1", "rejected:insufficient_funds"),
     ],
+    "a gateway gives a refusal the status of a rejection": [
+        {"commands": True},
+        tries(g.other_status(409), g.passed),
+        ("send c,shop,1,1", "refused:same_account|in_doubt"),
+    ],
     "a rejected operation for all the money": [
         made(
             {"type": "open_account", "account": "ice", "floor": "0"},
