@@ -26,6 +26,8 @@ ERRORS = [
 ]
 BUSY = 503, {"error": "too many payments wait", "code": "overloaded", "source": "syncpay"}
 REVOKED = 401, {"error": "the key is revoked", "code": "api_key_invalid", "source": "syncpay"}
+# The body of a refusal whose code is also that of a rejection.
+TOO_PRECISE = {"error": "too many decimals", "code": "amount_too_precise", "source": "syncpay"}
 
 
 def respond(request, status, body, missing=0):

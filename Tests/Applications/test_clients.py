@@ -353,6 +353,8 @@ SCENARIOS = {
         {"commands": True},
         tries(g.other_status(409), g.passed),
         ("send c,shop,1,1", "refused:same_account|in_doubt"),
+        tries(g.lost, g.instead(409, g.TOO_PRECISE)),
+        (f"send {A}", "in_doubt"),
     ],
     "a rejected operation for all the money": [
         made(

@@ -31,7 +31,9 @@ package struct OutcomeClassifier: Sendable {
       isInDoubt = isInDoubt || !silence.isUnsent
       return .retry
     case .success(let answer):
-      if let code = answer.nodeErrorCode { return note(status: answer.status, code: code) }
+      if let code = answer.nodeErrorCode {
+        return answer.isRejection ? .rejected : noteRefusal(status: answer.status, code: code)
+      }
       isInDoubt = true
       // A proxy would refuse the size again. It may also have refused the response, after the
       // operation was applied.
@@ -39,11 +41,17 @@ package struct OutcomeClassifier: Sendable {
     }
   }
 
-  /// Notes a node's own error about the operation, such as an element of a batch response.
+  /// Notes an error in an element of a batch response. Its status is part of the body, so the node
+  /// has written it.
   package mutating func note(status: Int, code: String) -> Verdict {
-    // These two errors concern the id, so they hold for all attempts. Any other error describes
-    // only its own attempt.
     if status == 409, OutcomeCode.rejectionNames.contains(code) { return .rejected }
+    return noteRefusal(status: status, code: code)
+  }
+
+  /// Notes a node's own error about an operation that the ledger has not rejected.
+  private mutating func noteRefusal(status: Int, code: String) -> Verdict {
+    // Like a rejection, this error concerns the id, so it holds for all attempts. Any other error
+    // describes only its own attempt.
     if code == OutcomeCode.idReused.name { return .refused }
     guard code != "outcome_unknown", status / 100 == 4 || status == 503 || status == 507 else {
       isInDoubt = true
@@ -73,6 +81,17 @@ extension Answer {
 
   /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
   package var isMarked: Bool { body?["source"] == "syncpay" }
+
+  /// Whether the body says that the ledger has rejected the operation. The status and the code do
+  /// not prove that: a gateway may change the status, and some refusals have a rejection's code.
+  package var isRejection: Bool {
+    guard let code = body?["code"]?.text, OutcomeCode.rejectionNames.contains(code),
+      code != OutcomeCode.idReused.name
+    else { return false }
+    // The routes for plain payments have no such field, but every release uses these words there.
+    return body?["status"] == "rejected"
+      || body?["error"]?.text?.hasPrefix("The payment was rejected at sequence ") == true
+  }
 
   /// Whether a node says that it has no such route, as one of an earlier version does. It responds
   /// with 405 if another method's route matches the path. Gateways use that code too, but with the

@@ -8,14 +8,8 @@ extension NodeOptions {
   /// Returns why an operation was not made. It is "rejected" if the ledger has decided so, and
   /// "refused" if it never reached the log.
   func verdict(_ answer: Answer, of request: NodeRequest) async -> String {
-    let code: OutcomeCode? = answer.body?["code"]?.text.flatMap(OutcomeCode.init(name:))
     let sentence: String = answer.sentence
-    // Some refusals have the code of a rejection, and a gateway may change the status.
-    let isDecided: Bool =
-      answer.body?["status"] == "rejected" || sentence.contains("rejected at sequence")
-    guard isDecided, code?.isRejection == true, code != .idReused else {
-      return "refused: \(sentence)"
-    }
+    guard answer.isRejection else { return "refused: \(sentence)" }
     // The node's first words would repeat those of the caller.
     let text: String =
       sentence.firstRange(of: "rejected").map { String(sentence[$0.lowerBound...]) }
