@@ -1,4 +1,5 @@
 import Glibc
+import HostFiles
 import Synchronization
 
 /// Writes lines so that a signal ends the program only between two of them.
@@ -34,8 +35,7 @@ enum WholeLines {
   /// one, the runtime has taken its number for something that never becomes writable.
   private static let isStream: Bool = {
     var status = stat()
-    return fstat(STDOUT_FILENO, &status) == 0
-      && [S_IFIFO, S_IFSOCK, S_IFCHR].contains(status.st_mode & S_IFMT)
+    return fstat(STDOUT_FILENO, &status) == 0 && status.isStream
   }()
 
   private static func end(by number: Int32) {

@@ -1,4 +1,4 @@
-import Glibc
+package import Glibc
 
 /// What stat(2) says of a file.
 package struct FileStatus: Sendable {
@@ -38,4 +38,10 @@ package struct FileStatus: Sendable {
     _ = (seteuid(0), setegid(getgid()))
     return false
   }
+}
+
+extension stat {
+  /// Whether the file is a pipe, a socket or a character device. Reading or writing it can wait for
+  /// another program.
+  package var isStream: Bool { [S_IFIFO, S_IFSOCK, S_IFCHR].contains(st_mode & S_IFMT) }
 }

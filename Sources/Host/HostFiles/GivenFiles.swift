@@ -85,8 +85,7 @@ package struct GivenFiles: LogFileSystem {
   private static func isPipe(_ path: String) -> Bool {
     guard path != "-" else { return true }
     var status = stat()
-    guard stat(path, &status) == 0 else { return false }
-    return [S_IFIFO, S_IFCHR, S_IFSOCK].contains(status.st_mode & S_IFMT)
+    return stat(path, &status) == 0 && status.isStream
   }
 }
 
