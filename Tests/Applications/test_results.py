@@ -50,3 +50,30 @@ def test_reads_and_refunds_get_their_results_again(count, source, fault, start):
     log = (cluster.directory / "node0.log").read_text()
     assert cluster.processes[0].poll() is None
     assert [line for line in log.splitlines() if "are restored" in line and source in line]
+
+
+def test_an_open_file_is_restored_although_it_still_has_another_name(start, tmp_path):
+    cluster = start(1, "segment.bytes_max=65536")
+    http = cluster.http()
+    for _ in range(60):
+        operate(http, [payment("bank", "shop")] * 200)
+    entries = "/v1/accounts/shop/entries?limit=1000"
+    before = http.get(entries).json()
+    first = eventually(lambda: len(cluster.files("results")) >= 3 and min(cluster.files("results")))
+    whole = first.read_bytes()
+
+    def replace():
+        (tmp_path / "backup").hardlink_to(first)
+        (tmp_path / "junk").write_bytes(bytes(len(whole)))
+        (tmp_path / "junk").replace(first)
+
+    def is_restored():
+        page = http.get(entries)
+        assert page.status_code == 503 or page.json() == before
+        return page.is_success and first.exists() and first.read_bytes() == whole
+
+    for lose in lambda: first.rename(tmp_path / "moved"), replace:
+        # This opens the file.
+        assert http.get(entries).json() == before
+        lose()
+        eventually(is_restored)

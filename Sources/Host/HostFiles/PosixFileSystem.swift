@@ -230,10 +230,13 @@ package final class PosixFile: LogFile {
     }
   }
 
-  /// Whether the file still has a name.
+  /// Whether the path by which the file was opened still leads to it. The number of links would not
+  /// show that, because the file may have been moved, or have a second name in a backup.
   package var isLinked: Bool {
-    var status = stat()
-    return fstat(descriptor, &status) == 0 && status.st_nlink > 0
+    var own = stat()
+    var named = stat()
+    return fstat(descriptor, &own) == 0 && stat(path, &named) == 0
+      && own.st_ino == named.st_ino && own.st_dev == named.st_dev
   }
 
   /// Returns the length in bytes.
