@@ -23,15 +23,30 @@ import Testing
     return cluster
   }
 
-  /// Flips a bit in the header of a batch of one node's log.
-  private func damageHeader(_ cluster: TestCluster, node: Int, batch: Int) throws {
+  private func position(_ cluster: TestCluster, node: Int, batch: Int) -> (String, offset: Int) {
     let first = (batch - 1) / 8 * 8 + 1
     let offset =
       SegmentHeader.byteCount
       + cluster.batches[first - 1..<batch - 1].reduce(0) { $0 + $1.header.batchByteCount }
-    let path = cluster.segment(node, first: UInt64(first))
+    return (cluster.segment(node, first: UInt64(first)), offset)
+  }
+
+  /// Flips a bit in the header of a batch of one node's log.
+  private func damageHeader(_ cluster: TestCluster, node: Int, batch: Int) throws {
+    let (path, offset) = position(cluster, node: node, batch: batch)
     let bytes = try fileBytes(path)
     try setByte(path, offset + 40, bytes[offset + 40] ^ 0x10)
+  }
+
+  /// Flips a bit in a byte of a header, and makes the header's check fit.
+  private func changeHeader(_ cluster: TestCluster, node: Int, batch: Int, byte: Int) throws {
+    let (path, start) = position(cluster, node: node, batch: batch)
+    var header = Array(try fileBytes(path)[start..<start + BatchHeader.byteCount])
+    header[byte] ^= 1
+    let checked = Array(header[8..<228])
+    let check = Digest256Hasher.digest(checked.span.bytes).withBytes { Array($0.prefix(8)) }
+    header.replaceSubrange(228..., with: check)
+    try files.open(path, .update).write(header.span.bytes, at: UInt64(start))
   }
 
   private func balances(_ directories: [String]) throws -> String {
@@ -81,28 +96,31 @@ import Testing
     #expect(throws: AuditError.self) { try openLog(cluster.all).skew(SkewOptions()) }
   }
 
-  @Test func `a changed hash is blamed on its own batch, and not on the next one`() throws {
+  /// The bytes belong to the term and to the hash. Batch 16 is the last one of its segment.
+  @Test(arguments: [25, 200], [1, 9, 12, 16])
+  func `a changed header is blamed on its own batch, and not on the next one`(
+    byte: Int, batch: Int
+  ) throws {
     let cluster = try cluster()
-    let path = cluster.segment(1, first: 9)
-    let start = SegmentHeader.byteCount
-    var header = Array(try fileBytes(path)[start..<start + BatchHeader.byteCount])
-    // A byte of the hash changes, and the header's check is made to fit.
-    header[200] ^= 1
-    let checked = Array(header[8..<228])
-    let check = Digest256Hasher.digest(checked.span.bytes).withBytes { Array($0.prefix(8)) }
-    header.replaceSubrange(228..., with: check)
-    try files.open(path, .update).write(header.span.bytes, at: UInt64(start))
+    let whole = try balances(cluster.all)
+    try changeHeader(cluster, node: 1, batch: batch, byte: byte)
+    let index = LogIndex(UInt64(batch))
     let errors = [
       #expect(throws: AuditError.self) { try balances([cluster.data(1)]) },
       #expect(throws: AuditError.self) { try openLog([cluster.data(1)]).skew(SkewOptions()) },
     ]
     for error in errors {
-      guard case .unreadable(let index, _)? = error else {
+      guard case .unreadable(let found, _)? = error else {
         Issue.record("\(String(describing: error))")
         continue
       }
-      #expect(index == LogIndex(9))
+      #expect(found == index)
     }
+    // Each of two such logs supplies the batch that the other lacks.
+    try changeHeader(cluster, node: 2, batch: 30, byte: byte)
+    let both = [cluster.data(1), cluster.data(2)]
+    #expect(try openLog(both).damagedLogs.map(\.index) == [index, LogIndex(30)])
+    #expect(try balances(both) == whole)
   }
 
   @Test func `a log without its beginning is cut, and other logs complete it`() throws {

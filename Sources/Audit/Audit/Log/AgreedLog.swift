@@ -161,7 +161,7 @@ package final class AgreedLog<Files: LogFileSystem> {
   /// this.
   package func requireEnd() throws(AuditError) {
     guard let shortfall else { return }
-    // If the last batch's own hash was changed, the headers show that only at the next batch.
+    // The damage may begin in the last batch, of which only the header has been read.
     if case .unreadable = shortfall, !base.isEmpty { _ = try load(lastIndex) }
     throw shortfall
   }

@@ -1,49 +1,6 @@
 package import Bytes
 import SegmentLog
 
-/// Consecutive whole batches of one log.
-package struct LogStretch: Sendable {
-  /// Index of the first batch.
-  let firstIndex: LogIndex
-  /// The previous hash in the first batch's header.
-  let previousHash: Digest256
-  /// One position for each batch, contiguous from ``firstIndex``.
-  private(set) var places: BatchPlaces
-  /// Largest commit index in a header. The cluster's log was committed up to there.
-  private(set) var commit: LogIndex
-
-  var lastIndex: LogIndex { LogIndex(firstIndex.rawValue + UInt64(places.count) - 1) }
-
-  /// A stretch that begins with the batch of this header.
-  init(_ header: BatchHeader, _ places: BatchPlaces = BatchPlaces()) {
-    firstIndex = header.index
-    previousHash = header.previousHash
-    commit = header.commit
-    self.places = places
-  }
-
-  /// Whether a batch follows the last one.
-  func isContinued(by header: BatchHeader) -> Bool {
-    header.index == lastIndex.next && header.previousHash == places.last?.hash
-  }
-
-  /// Appends the next batch.
-  mutating func append(_ header: BatchHeader, _ place: BatchPlace, in segment: ScannedSegment) {
-    commit = max(commit, header.commit)
-    places.append(place, byteCount: header.batchByteCount, in: segment)
-  }
-
-  /// The position of the batch at `index`, and the hash of the batch before it.
-  func place(_ index: LogIndex) -> (place: BatchPlace, previousHash: Digest256)? {
-    guard index >= firstIndex, index <= lastIndex else { return nil }
-    let position = Int(index.rawValue - firstIndex.rawValue)
-    guard let place = places[position],
-      let previous = position == 0 ? previousHash : places[position - 1]?.hash
-    else { return nil }
-    return (place, previous)
-  }
-}
-
 /// The batch headers of one node's replicated log, as far as they are whole and chained.
 ///
 /// Reads only headers, not records, so it is cheap enough for every given node.
@@ -83,6 +40,8 @@ package struct LogSurvey: Sendable {
   /// Directories of the segments that belong to other logs, by their position in ``segments``.
   private var directories: [Int: String] = [:]
   private var part = ReadPart()
+  /// Whether the fault is a valid header that does not continue the one before it.
+  private var isContradicted: Bool = false
   /// Files of another cluster than the first file's.
   private(set) var foreignFiles: [(path: String, cluster: ClusterID)] = []
 
@@ -120,6 +79,7 @@ package struct LogSurvey: Sendable {
     } catch {
       throw AuditError(error, directory: source.log)
     }
+    if isContradicted { checkBatchBeforeContradiction() }
     guard let id = try? scanner.segments().last else { return }
     lastFileByteCount =
       segments.last?.id == id
@@ -186,6 +146,32 @@ package struct LogSurvey: Sendable {
         fault == nil ? try walk(bytes, segment, checkedEnd: checkedEnd) : SegmentHeader.byteCount
       if fault != nil { salvage(bytes, from: end) }
     }
+  }
+
+  /// Moves the fault to the last batch if that one does not match its own hash. A header that was
+  /// changed together with its check is noticed only because the next header does not fit it.
+  private mutating func checkBatchBeforeContradiction() {
+    var opener = BatchOpener()
+    var records: [UInt8] = []
+    guard !isSkimmed, let last = places.last, open(last, with: &opener, into: &records) == nil
+    else { return }
+    let surveyed: LogSurvey = self
+    removeBatches()
+    for number in 0..<surveyed.places.count - 1 {
+      guard let place = surveyed.places[number] else { break }
+      append(place, of: surveyed)
+    }
+    fault = nil
+    note(segments[last.segment].id, last.offset, BatchError.hashMismatch.sentence)
+  }
+
+  /// Forgets all that ``take(_:_:)`` has recorded.
+  private mutating func removeBatches() {
+    places = BatchPlaces()
+    surveyedChanges = []
+    unsealedTimes = []
+    lastSequence = .zero
+    commit = .zero
   }
 
   /// Adds the batches of a segment by its footer. Returns false if it has none, or if its first or
@@ -314,6 +300,7 @@ package struct LogSurvey: Sendable {
       }
       if let reason = contradiction(header, segment, isFirst: offset == SegmentHeader.byteCount) {
         note(segment.id, offset, reason)
+        isContradicted = true
         return offset
       }
       guard bytes.byteCount - offset >= header.batchByteCount else {
@@ -428,9 +415,7 @@ extension LogSurvey {
     }
     let donors = ([self] + others).map { (survey: $0, stretches: $0.stretches) }
     var whole = self
-    (whole.places, whole.surveyedChanges) = (BatchPlaces(), [])
-    whole.unsealedTimes = []
-    (whole.lastSequence, whole.commit) = (.zero, .zero)
+    whole.removeBatches()
     for stretch in donors[0].stretches where whole.isEmpty || stretch.lastIndex > whole.lastIndex {
       guard let missing = Self.bridge(from: whole, to: stretch, donors) else {
         // No log has an earlier batch, so the log begins here.
