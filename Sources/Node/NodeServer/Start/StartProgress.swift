@@ -57,6 +57,8 @@ final class StartProgress: ReplayMonitor, Sendable {
     var isStopping = false
     /// The processor time of the process at the last sample, in microseconds.
     var processorTime: Int = 0
+    /// How far the replay and the ids had come at the last sample.
+    var sampledDone: [UInt64?] = [nil, nil]
     var idleSeconds: Int = 0
   }
 
@@ -89,16 +91,24 @@ final class StartProgress: ReplayMonitor, Sendable {
     }
   }
 
-  /// Call this once a second, always on the same thread. A start that uses less than a tenth of
-  /// a processor, and waits neither for its peers nor for the clock, waits for the disk.
+  /// Call this once a second, always on the same thread.
   func sampleActivity() {
     // The caller's thread serves health checks, which are no progress.
-    let now: Int = clock() - Int(HostThread.processorNanoseconds / 1000)
+    sampleActivity(processorTime: clock() - Int(HostThread.processorNanoseconds / 1000))
+  }
+
+  /// A start waits for the disk if it makes no progress, uses less than a tenth of a processor, and
+  /// waits neither for its peers nor for the clock. The processor time alone does not show that,
+  /// because a container may get no more. `processorTime` is the total so far, in microseconds.
+  func sampleActivity(processorTime: Int) {
     state.withLock { state in
       let needsDisk: Bool = state.stage != .repairing && state.stage != .awaitingClock
-      let isIdle: Bool = needsDisk && now - state.processorTime < 100_000
+      let done: [UInt64?] = [state.replay?.done, state.ids?.done]
+      let isIdle: Bool =
+        needsDisk && done == state.sampledDone && processorTime - state.processorTime < 100_000
       state.idleSeconds = isIdle ? state.idleSeconds + 1 : 0
-      state.processorTime = now
+      state.processorTime = processorTime
+      state.sampledDone = done
     }
   }
 
