@@ -126,12 +126,16 @@ extension EndToEnd {
           leader.signal(SIGCONT)
         }
         try #require(record.others.isEmpty, "not acknowledged: \(record.others.prefix(3))")
-        try eventually("the resumed node is a follower") {
-          guard let status = leader.status() else { return false }
-          return status["is_leader"].bool == false && status["term"].integer ?? 0 > termBefore
+        // On a busy host another election may follow, and the resumed node may win it. That needs a
+        // third term, because the next one belongs to its successor.
+        try eventually("the resumed node has given up its term, and one node leads") {
+          guard let status = leader.status(), let term = status["term"].integer else {
+            return false
+          }
+          let leaders = cluster.nodes.filter { $0.status()?["is_leader"].bool == true }
+          return leaders.count == 1
+            && term > (status["is_leader"].bool == false ? termBefore : termBefore + 1)
         }
-        let leaders = cluster.nodes.filter { $0.status()?["is_leader"].bool == true }
-        try #require(leaders.count == 1)
         try cluster.waitForAgreement()
         try requireOnceEverywhere(record, cluster)
       }
