@@ -77,16 +77,17 @@ struct ClockEpisode: Sendable {
   /// The episode and its cost, in one line.
   var sentence: String { finding + costSentence }
 
-  /// The episode without its cost.
+  /// The episode without its cost. Scripts look for the words "wrong by at least", which earlier
+  /// releases print for a wrong clock.
   var finding: String {
     let least: Int64 = errors.lowerBound
     let most: Int64 = errors.upperBound
     let worst: String =
       most - least > least / 10 ? ", and by \(ReportText.duration(most)) at its worst" : ""
     return "Node \(node.rawValue)'s system clock was \(isFast ? "fast" : "slow") from "
-      + "\(ReportText.time(times.lowerBound)) to \(ReportText.time(times.upperBound)), by at least "
-      + "\(ReportText.duration(least)) against \(reference == .external ? "true" : "cluster") time"
-      + "\(worst)."
+      + "\(ReportText.time(times.lowerBound)) to \(ReportText.time(times.upperBound)), "
+      + "and was wrong by at least \(ReportText.duration(least)) against "
+      + "\(reference == .external ? "true" : "cluster") time\(worst)."
   }
 
   private var costSentence: String {
