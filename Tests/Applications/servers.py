@@ -22,7 +22,10 @@ def serving(handle, tls=None):
             pass
 
         def do_GET(self):
-            self.body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+            length = int(self.headers["Content-Length"] or 0)
+            self.body = self.rfile.read(length)
+            if len(self.body) < length:  # The sender has gone before the end of its request.
+                return
             self.fields = {"Content-Length": "0"}
             if status := handle(self):
                 self.send_response(status)

@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import syncpay as s
 from chaos_readers import Postgres, Receiver
 from cloudevents.v1.http import from_http
 from conftest import BIN, ENVIRONMENT, ROOT, SECRETS, certificate, eventually, run
+from servers import serving
 from standardwebhooks import Webhook
 
 NAMES = ["'); DROP TABLE syncpay.entries; --", "\\.", '\\u0000 "é" $$ :x', "\\"]
@@ -79,6 +81,21 @@ def test_a_webhook_gets_every_event_signed_and_in_order(start, relay, tmp_path):
         assert words in log
     assert "a=1" not in log
     receiver.shutdown()
+
+
+def test_the_receivers_of_these_tests_ignore_a_request_that_a_kill_has_cut_off():
+    bodies = []
+    receiver = Receiver(lambda _, body: bodies.append(body) or 200)
+    receiver.begin()
+    with serving(lambda request: bodies.append(request.body) or 200) as address:
+        for port in receiver.server_port, int(address.split(":")[1]):
+            for body in b"", b"{", b"{}":
+                with socket.create_connection(("127.0.0.1", port), timeout=30) as sender:
+                    sender.sendall(b"POST / HTTP/1.1\r\nContent-Length: 2\r\n\r\n" + body)
+                    sender.shutdown(socket.SHUT_WR)
+                    sender.recv(1)
+    receiver.shutdown()
+    assert bodies == [b"{}", b"{}"]
 
 
 def test_postgresql_gets_every_event_once(start, relay):

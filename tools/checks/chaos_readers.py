@@ -81,7 +81,10 @@ class Receiver(http.server.ThreadingHTTPServer):
             protocol_version = "HTTP/1.1"
 
             def do_POST(self) -> None:
-                body = self.rfile.read(int(self.headers["Content-Length"]))
+                length: int = int(self.headers["Content-Length"])
+                body: bytes = self.rfile.read(length)
+                if len(body) < length:  # The relay was killed while it sent the request.
+                    return
                 self.send_response(take(dict(self.headers) | {"path": self.path}, body))
                 self.send_header("Location", "/elsewhere")
                 self.send_header("Content-Length", "0")
