@@ -327,9 +327,9 @@ extension EndToEnd {
           _ = await sending.value
           try cluster.restart(leader)
           // The client does not know what was applied, and sends everything again until it does.
-          _ = try eventually("round \(round) is applied", seconds: 60) {
-            let found = try? outcomes(try other.pay(payments))
-            return found?.allSatisfy { [1, 2].contains($0.code) } == true ? () : nil
+          try eventually("round \(round) is applied", seconds: 60) {
+            guard let reply = try? other.pay(payments), reply.status == 200 else { return false }
+            return try outcomes(reply).allSatisfy { [1, 2].contains($0.code) }
           }
         }
         try cluster.waitForAgreement()

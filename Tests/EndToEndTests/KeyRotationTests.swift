@@ -29,7 +29,7 @@ extension EndToEnd {
 
     private func save(_ node: TestNode, _ target: String, _ path: String) throws {
       let reply = try node.get(target)
-      try #require(reply.status == 200, "\(reply)")
+      guard reply.status == 200 else { throw HarnessProblem("\(reply)") }
       try reply.body.write(toFile: path, atomically: true, encoding: .utf8)
     }
 
@@ -173,13 +173,15 @@ extension EndToEnd {
       }
     }
 
+    /// Throws, and records no issue as `#require` would, so that a caller can try again.
     private func checkNew(_ node: TestNode, _ policy: String) throws {
       let body = #"{"amount":1,"sender":"a","receiver":"b","transaction_id":"new"}"#
-      try #require(try node.post(body).status == 200)
+      let reply = try node.post(body)
+      guard reply.status == 200 else { throw HarnessProblem("\(reply)") }
       let receipt = policy + ".receipt"
       try save(node, "/v1/payments/new/receipt", receipt)
       let result = try run("syncpay-audit", ["verify-receipt", receipt, "--policy", policy])
-      try #require(result.status == 0, "\(result)")
+      guard result.status == 0 else { throw HarnessProblem("\(result)") }
     }
 
     @Test func `only the node itself can make its key`() async throws {
