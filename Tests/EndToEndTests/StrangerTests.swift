@@ -2,6 +2,12 @@ import Foundation
 import Glibc
 import Testing
 
+/// For tests in which the term must not change. With the default timeouts, a node that waits 300 ms
+/// for a processor causes an election.
+private let patientElections = [
+  "raft.election_milliseconds_min": 2000, "raft.election_milliseconds_max": 2500,
+]
+
 extension EndToEnd {
   /// Connections to the peer port without a member's key, in the clear, and over TLS with a
   /// member's certificate. They must only be refused, without any other effect.
@@ -163,7 +169,7 @@ extension EndToEnd {
     }
 
     @Test func `a new member with another member's address does no harm`() async throws {
-      try await withCluster { cluster in
+      try await withCluster(patientElections) { cluster in
         try await requirePaying(cluster, "before")
         let victim = cluster.nodes[0]
         let peer = "\(victim.peer.host):\(victim.peer.port)"
@@ -316,7 +322,7 @@ extension EndToEnd {
     func `the second of two processes on copies of one directory is refused`(isDamaged: Bool)
       async throws
     {
-      try await withCluster { cluster in
+      try await withCluster(patientElections) { cluster in
         _ = try await load(cluster, label: "twins", total: 60, clients: 6)
         let node = cluster.nodes[2]
         let copy = cluster.directory + "/twin"
@@ -331,6 +337,8 @@ extension EndToEnd {
           [
             "--config", node.configuration, "--set", "cluster.members=\(members)", "--set",
             "node.data_directory=\(copy)", "--set", "http.port=\(ports[1])",
+            "--set", "raft.election_milliseconds_min=300", "--set",
+            "raft.election_milliseconds_max=600",
           ], log: cluster.directory + "/twin.out", errorLog: cluster.directory + "/twin.err")
         defer { twin.end() }
         let term = cluster.nodes[0].status()?["term"].integer
@@ -341,7 +349,7 @@ extension EndToEnd {
         try await Task.sleep(for: .seconds(3))
         let record = try await load(cluster, label: "with-twin", total: 60, clients: 6)
         try #require(record.others.isEmpty)
-        #expect(cluster.nodes[0].status()?["term"].integer == term)
+        try #require(cluster.nodes[0].status()?["term"].integer == term)
         try cluster.waitForAgreement()
       }
     }
