@@ -47,7 +47,10 @@ import Trust
     let first = try await start(
       1, third: stranger.port,
       ["raft.election_milliseconds_min=50000", "raft.election_milliseconds_max=60000"])
-    try await eventually("node 1 accepts the stranger") { stranger.heard.messageCount > 0 }
+    // A message that arrives with the end of the handshake is reported before the connection.
+    try await eventually("node 1 accepts the stranger") {
+      stranger.heard.messageCount > 0 && stranger.heard.connectionCount > 0
+    }
     #expect(stranger.heard.refusedConnection == nil && stranger.heard.connectionCount == 1)
     // Node 2 becomes leader, and writes the identity that it knows for number 3 into the log.
     let second = try await start(2, third: member.port, [])

@@ -206,7 +206,9 @@ private let day: Int64 = 86_400
       NodeID(2), directoryID: 22, cluster: cluster,
       members: [(NodeID(1), try #require(HostPort("127.0.0.1:\(first.port)")))],
       tls: lab.tls(Self.node(2)))
-    try await eventually("they connect") { first.heard.connectionCount == 1 }
+    try await eventually("they connect") {
+      first.heard.connectionCount == 1 && second.heard.connectionCount == 1
+    }
     #expect(try !tls.identity.reload())
     // A file that cannot be used changes nothing.
     let trusted = try #require(tls.identity.files.authorities)
@@ -218,7 +220,7 @@ private let day: Int64 = 86_400
     try lab.write(next.own.certificatePEM, trusted)
     #expect(try tls.identity.reload())
     first.reviewCertificates()
-    try await eventually("the connection is closed") { first.heard.wasLost }
+    try await eventually("the connection is closed") { first.heard.wasLost && second.heard.wasLost }
     #expect(second.heard.refusedConnection == 1)
     for peer in [first, second] { try await peer.stop() }
   }
