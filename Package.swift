@@ -43,7 +43,7 @@ func library(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target
 
 /// A command of ours: parse, validate, run.
 func command(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .executableTarget(name: name, dependencies: dependencies, swiftSettings: house)
+  .executableTarget(name: name, dependencies: dependencies + ["CPortable"], swiftSettings: house)
 }
 
 /// The tests of one target. The largest run at their full size only in the optimized build, which
@@ -62,17 +62,19 @@ let web = ["Web", "eslintrc.json", "tsconfig.json"]
 
 let base: [Target] = [
   .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+  .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
+  .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
   .systemLibrary(name: "CHost"),
   .systemLibrary(name: "CCacheLine"),
   .target(name: "CSHA256"),
   .target(name: "CSipHash"),
+  .target(name: "CPortable"),
   .plugin(name: "CommitPlugin", capability: .buildTool()),
   .plugin(name: "EmbeddingPlugin", capability: .buildTool()),
   .target(name: "BuildInfo", swiftSettings: house, plugins: ["CommitPlugin"]),
   library("Bytes", ["CSHA256", "CSipHash"]),
   library("HybridTime", ["Bytes"]),
   library("PlainText", ["CHost", "Bytes"]),
-  library("HostLibraries"),
 ]
 
 let core: [Target] = [
@@ -97,6 +99,7 @@ let core: [Target] = [
 
 let host: [Target] = [
   library("HostFiles", ["CHost", "SegmentLog"]),
+  library("SQLite", ["CSQLite"]),
   library("Certificates", ["Bytes", crypto, cryptoExtras, x509, asn1]),
   library("SmallHTTP", [nioCore, nioHTTP1]),
 ]
@@ -105,7 +108,7 @@ let accounting: [Target] = [
   library("Books", ["Bytes", "HybridTime", "PlainText", "LedgerRecords", "Ledger"]),
   library(
     "PaymentFiles",
-    ["Bytes", "HybridTime", "PlainText", "HostLibraries", "SegmentLog", "LedgerRecords"]),
+    ["CExpat", "Bytes", "HybridTime", "PlainText", "SegmentLog", "LedgerRecords"]),
   library("Reconciliation", ["Bytes", "PlainText", "LedgerRecords", "Books", "PaymentFiles"]),
 ]
 
@@ -137,7 +140,7 @@ let node: [Target] = [
   library(
     "SQLiteIndex",
     [
-      "Bytes", "HybridTime", "HostLibraries", "SegmentLog", "LedgerRecords", "Ledger", "HostFiles",
+      "Bytes", "HybridTime", "SegmentLog", "LedgerRecords", "Ledger", "HostFiles", "SQLite",
       "Books",
     ]),
   library(
@@ -220,9 +223,9 @@ let commands: [Target] = [
   command(
     "syncpay-audit",
     [
-      "Bytes", "HybridTime", "PlainText", "HostLibraries", "Evidence", "SegmentLog",
-      "LedgerRecords", "Trust", "HostFiles", "Books", "Reports", "Audit", "ClockAudit",
-      "NodeRuntime", "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", "Backups", arguments,
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Trust",
+      "HostFiles", "SQLite", "Books", "Reports", "Audit", "ClockAudit", "NodeRuntime",
+      "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", "Backups", arguments,
     ]),
 ]
 
@@ -271,7 +274,8 @@ let testTargets: [Target] = [
     "LedgerTests",
     ["Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Ledger", "LedgerModel"]),
   tests("SegmentLogTests", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "HostFiles"]),
-  tests("PaymentFilesTests", ["SegmentLog", "LedgerRecords", "HostFiles", "PaymentFiles"]),
+  tests(
+    "PaymentFilesTests", ["Bytes", "SegmentLog", "LedgerRecords", "HostFiles", "PaymentFiles"]),
   tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
   tests("CertificatesTests", ["Bytes", "Certificates", x509]),
   tests("TimelineTests", ["Bytes", "HybridTime", "ClockAudit"]),
@@ -304,8 +308,8 @@ let testTargets: [Target] = [
     "NodeServerTests",
     [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books", "Audit",
-      "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "SQLite", "Certificates", "Books",
+      "Audit", "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
       "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
     ]),
   tests("BindingsTests", ["Bindings"]),
@@ -321,7 +325,8 @@ let testTargets: [Target] = [
   tests(
     "syncpayCommandTests",
     [
-      "PlainText", "ClockSync", "LedgerRecords", "Telemetry", "SyncpayClient", "TerminalKit",
+      "PlainText", "ClockSync", "LedgerRecords", "PaymentFiles", "Telemetry", "SyncpayClient",
+      "TerminalKit",
       "CommandKit", "ClusterKit", "ManualPages", "syncpay", arguments,
     ]),
   tests(

@@ -78,7 +78,8 @@ def restores(programs: Path, port: int, home: Path) -> None:
     (home / "restored.settings").write_text(json.dumps(settings))
     for flags in ["--with-state"], []:
         start = time.monotonic()
-        took, _ = run(syncpay, "restore", backup, "--data", data, "--number=1", *flags)
+        own = "--data", data, "--number=1", "--trust-backup"
+        took, _ = run(syncpay, "restore", backup, *own, *flags)
         words = [f"{programs}/syncpayd", f"--config={home}/restored.settings", "--vouch-for-log"]
         with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as node:
             try:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the three programs, and makes a Debian package, a plain archive, a wheel and the clients:
 #   tools/package.sh [DIRECTORY]   default: .build/packages
-# They need no Swift, but the C library of the system that built them, or a newer one.
+# They need no Swift, SQLite or Expat, and run with glibc 2.34 or later.
 # SYNCPAY_PACKAGE_VERSION and DEBEMAIL replace the version and the maintainer, which git supplies.
 set -euo pipefail
 
@@ -38,6 +38,8 @@ mkdir -p "$root"/{DEBIAN,usr/bin} "$docs" "$output"
 for program in "${programs[@]}"; do
   strip -R .comment -o "$root/usr/bin/$program" "$BIN/$program"
 done
+# The tests also package the quick build, which uses the system's SQLite.
+[[ $("$BIN/syncpayd" --version) == *' build]'* ]] || tools/checks/check_portable.sh "$root"/usr/bin/*
 PATH=$root/usr/bin:$PATH SYNCPAY_COMMANDS=${programs[*]} tools/manual.sh "$root/usr/share" >/dev/null
 install -Dm644 -t "$root/etc/syncpay" configs/debian/syncpayd.json
 install -Dm644 -t "$root/lib/systemd/system" configs/systemd/*
@@ -59,11 +61,13 @@ mkdir -p "$wheel".{data/scripts,dist-info/licenses}
 cp -al "$root"/usr/bin/* "$wheel.data/scripts"
 cp LICENSE "$docs/NOTICES" "$wheel.dist-info/licenses"
 cat >"$wheel.dist-info/METADATA" <<END
-Metadata-Version: 2.1
+Metadata-Version: 2.4
 Name: syncpay-programs
 Version: $number
 Summary: The programs of the payment ledger syncpay: syncpayd, syncpay and syncpay-audit
-License: Apache-2.0${SYNCPAY_REPOSITORY:+
+License-Expression: Apache-2.0
+License-File: LICENSE
+License-File: NOTICES${SYNCPAY_REPOSITORY:+
 Project-URL: Source, $SYNCPAY_REPOSITORY}
 Description-Content-Type: text/markdown
 
@@ -90,7 +94,7 @@ Version: $version
 Architecture: $(dpkg --print-architecture)
 Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
-Depends: adduser, libexpat1, libsqlite3-0, ${libraries#*=}
+Depends: adduser, ${libraries#*=}
 END
 install -m755 configs/debian/{postinst,prerm,postrm} "$root/DEBIAN"
 echo /etc/syncpay/syncpayd.json >"$root/DEBIAN/conffiles"

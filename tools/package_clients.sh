@@ -30,8 +30,10 @@ cp -R tools/python "$work" && cp LICENSE "$work/python"
 if [ -n "${SYNCPAY_REPOSITORY:-}" ]; then
   printf '\n[project.urls]\nSource = "%s"\n' "$SYNCPAY_REPOSITORY" >>"$work/python/pyproject.toml"
 fi
-.build/wheels/bin/pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation \
-  --wheel-dir "$output" "$work/python"
+# A warning of setuptools announces a build that will fail, so it is an error.
+env -u PYTHONDONTWRITEBYTECODE .build/wheels/bin/pip wheel --verbose --disable-pip-version-check --no-deps --no-build-isolation \
+  --wheel-dir "$output" "$work/python" >"$work/log" 2>&1 || fail "$(<"$work/log")"
+! grep -A12 -iE 'warning\b' "$work/log" >&2 || fail "the build of the Python client has warnings"
 
 # pack FOLDER NAME
 pack() {

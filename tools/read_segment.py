@@ -134,6 +134,7 @@ def change_account(f):
     event = currency(f) | {"account": string(f)} | present(f, floor=floor, ceiling=ceiling, state=lambda f: [
         "open", "frozen", "closed", "receive_only"][f.number("B")], metadata=metadata)
     if (flags := f.number("B")) & 1: event["expected_version"] = f.varint()
+    if flags & 8: event["lift"] = True
     return event | ({"spending_limit": spending_limit(f) if f.number("B") else None} if flags & 2 else {}) | spending_limits(f, flags)
 def adjust_hold(f):
     event = original(f, "hold") | ({"amount": decimal(f)} if (flags := f.number("B")) & 1 else {}) | {"timeout_seconds": f.varint()}

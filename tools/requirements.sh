@@ -16,7 +16,7 @@ declare -A system_packages=(
   [arm]='qemu-aarch64:qemu-user aarch64-linux-gnu-gcc:gcc-aarch64-linux-gnu python3:python3
     /usr/aarch64-linux-gnu/include/stdio.h:libc6-dev-arm64-cross'
   [applications]='/usr/lib/postgresql/*/bin/initdb:postgresql psql:postgresql-client hledger:hledger
-    xmllint:libxml2-utils pgbouncer:pgbouncer kcat:kcat jq:jq faketime:faketime openssl:openssl
+    xmllint:libxml2-utils pgbouncer:pgbouncer kcat:kcat jq:jq openssl:openssl
     /usr/share/zoneinfo/Europe/Berlin:tzdata'
   [spark]='java:default-jre-headless'
   [deployment]='systemd-analyze:systemd'
@@ -78,6 +78,11 @@ download_wheels() {
 download_lint() {
   python_environment .build/lint "${pytest_packages[@]}" ruff==0.17.8 mypy==2.5.0 \
     cryptography==51.0.1 numpy==2.4.6 psycopg==3.3.11
+}
+
+download_sqlite() {
+  conda_environment sqlite-oldest sqlite=3.32.3
+  conda_environment sqlite-newest libsqlite
 }
 
 download_store() {

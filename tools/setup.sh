@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks the requirements of a build: Swift 6.3 or newer, and LZ4 (library, headers and command).
-# Run it, or source it for the functions that build. It installs LZ4 only if that is missing.
+# Checks the requirements of a build: Swift 6.3 or newer, LZ4, SQLite and Expat.
+# Run it, or source it for the functions that build. It installs only the libraries that are missing.
 # The first quick build also installs the missing system packages of the Swift tests.
 set -euo pipefail
 
@@ -20,24 +20,30 @@ check_swift() {
   fi
 }
 
-has_lz4_library() {
-  if command -v pkg-config >/dev/null; then
-    pkg-config --exists liblz4
-  elif command -v dpkg >/dev/null; then
-    dpkg -s liblz4-dev >/dev/null 2>&1
-  else
-    [ -e /usr/include/lz4frame.h ]
-  fi
-}
-
-check_lz4() {
-  local missing=()
-  has_lz4_library || missing+=(liblz4-dev)
+check_libraries() {
+  local missing=() pair
+  for pair in lz4frame.h:liblz4-dev sqlite3.h:libsqlite3-dev expat.h:libexpat1-dev; do
+    "$libraries/../bin/clang" -E -include "${pair%:*}" -x c /dev/null >/dev/null 2>&1 ||
+      missing+=("${pair#*:}")
+  done
   command -v lz4 >/dev/null || missing+=(lz4)
   [ ${#missing[@]} -eq 0 ] && return
   install_packages "${missing[@]}" ||
     fail "missing: ${missing[*]}. On Debian or Ubuntu: sudo apt-get install ${missing[*]};" \
-      "on other systems, install LZ4 with its headers and its command."
+      "on other systems, install LZ4, SQLite and Expat with their headers, and the command lz4."
+}
+
+# link_statically DIRECTORY PKG_CONFIG_NAME LIBRARY [FLAG]...: if the system has the library's archive,
+# a build with this directory as its --pkg-config-path puts the library into the programs.
+link_statically() {
+  local archive
+  mkdir -p "$1"
+  for archive in /usr/lib/"$(uname -m)"-linux-gnu/"lib$3.a" /usr/lib{64,}/"lib$3.a"; do
+    if [ -e "$archive" ] && [ ! -e "$1/$2.pc" ]; then
+      ln -sf "$archive" "$1"
+      echo "Libs: -L$PWD/$1 -l$3 ${*:4}" >"$1/$2.pc"
+    fi
+  done
 }
 
 # show_progress TITLE: reads the output of a build. On a terminal it shows the newest step, in a log
@@ -85,26 +91,23 @@ mkdir -p "$toolchain/bin"
 [ "$(readlink "$toolchain/lib")" = "$libraries" ] || ln -sfn "$libraries" "$toolchain/lib"
 cmp -s tools/frontend.sh "$toolchain/bin/frontend" || install tools/frontend.sh "$toolchain/bin/frontend"
 
-# The linker takes LZ4 from here if the system has its archive. The programs then need no liblz4.
-check_lz4
-mkdir -p .build/static
-for archive in /usr/lib/"$(uname -m)"-linux-gnu/liblz4.a /usr/lib{64,}/liblz4.a; do
-  if [ -e "$archive" ] && [ ! -e .build/static/liblz4.pc ]; then
-    ln -sf "$archive" .build/static
-    printf 'Libs: -L%s -llz4\n' "$PWD/.build/static" >.build/static/liblz4.pc
-  fi
-done
+check_libraries
+link_statically .build/static liblz4 lz4
+link_statically .build/static-expat expat expat
+link_statically .build/static-sqlite sqlite3 sqlite3 -lm
 
 # The optimized build, for production and for measurements. With Swift's runtime inside, programs make
 # a fifth more payments and need no Swift on the machine. Other options would build everything again.
 # The test program has the shared runtime, but its modules name libraries that only the static one has.
 release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/swift_static/linux"
-  --pkg-config-path "$PWD/.build/static"
+  --pkg-config-path "$PWD/.build/static" --pkg-config-path "$PWD/.build/static-expat"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
 # The quick build, for the demo and the tests. tools/frontend.sh and tools/clang.sh say what it
 # optimizes. SwiftPM's release configuration is the base, because it compiles a module in one piece.
 quick=("${release[@]}" --scratch-path .build/quick.swiftpm -Xswiftc -DSYNCPAY_QUICK -Xswiftc -use-ld=lld)
+# The quick build loads SQLite at its start, so that tools/checks/test_sqlite.sh can try other versions.
+release+=(--pkg-config-path "$PWD/.build/static-sqlite")
 
 # build_kind KIND ARGUMENT...: builds the kind quick, release or debug. Sets BIN to the directory of
 # its programs, to which .build/KIND links.

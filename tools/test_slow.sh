@@ -7,19 +7,18 @@
 #     worlds    2,000 simulated clusters with new seeds, 1,000 clocks, and tools/checks/simulate.sh
 #     chaos     10 minutes of faults on real nodes; needs root
 #     fuzz      one minute for each decoder
-#     upgrade   a rolling upgrade from each release since 1.0.0
+#     upgrade   a rolling upgrade from the last release
 #     applications   all tests of tools/checks/test_applications.sh, also those marked as slow
-#     released   each release's own client tests, against the present clients
 #     gateway   all clients behind a gateway that fails at random, with 20 new seeds
 #     clients   payments by real HTTP clients, directly and through nginx
-#     install   a fresh clone: installation, the demo, a package that uses SyncpayKit
+#     install   a fresh clone: installation, the demo, the package on Debian 13, SyncpayKit; needs root
 #     deployment   the package, the image, and clusters from them; needs root
 #     spark     the audit on Spark with two executors, also from an S3-compatible store
 #     figures   every section of tools/evaluate.sh at a tiny size
 set -euo pipefail
 
-usage() { sed -n '2,18s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
-all=(optimized debug worlds chaos fuzz upgrade applications released gateway clients install deployment spark figures)
+usage() { sed -n '2,17s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"; }
+all=(optimized debug worlds chaos fuzz upgrade applications gateway clients install deployment spark figures)
 for check in "$@"; do
   case $check in -h | --help) usage && exit 0 ;; esac
   [[ $check != *" "* && " ${all[*]} " == *" $check "* ]] || { usage >&2 && exit 64; }
@@ -50,11 +49,7 @@ simulate() {
 }
 
 upgrade() {
-  local commit status=0
-  for commit in ca59430c 9c4771c7 d4bd6a75 484cbf6a d0bd516b f1c1077d; do
-    SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/upgrade_test.sh "$commit" || status=1
-  done
-  return "$status"
+  SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/upgrade_test.sh "$(basename data/released/*.txt .txt)"
 }
 
 run_group() {
@@ -67,7 +62,6 @@ run_group() {
     fuzz) tools/checks/fuzz.sh all 60 ;;
     upgrade) optimized upgrade ;;
     applications) optimized tools/checks/test_applications.sh "${parallel[@]}" --dist loadfile -m '' ;;
-    released) optimized tools/checks/test_released_clients.sh "${parallel[@]}" ;;
     gateway)
       GATEWAY_SEEDS=$(od -An -N80 -tu4 /dev/urandom) \
         optimized tools/checks/test_applications.sh "${parallel[@]}" -k faulty_gateway

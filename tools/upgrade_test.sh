@@ -18,7 +18,6 @@ new=${SYNCPAY_NEW_BIN:+$(realpath -m "$SYNCPAY_NEW_BIN")}
 source "$tools/setup.sh"
 
 # build_commit HASH DIRECTORY: builds the programs of a commit. DIRECTORY exists only when all are.
-# All commits are built in one place, so that their common dependencies are compiled only once.
 build_commit() {
   local source=$PWD/.build/upgrade-source program
   say "Building ${1:0:8} without optimization; its programs are kept in $2."

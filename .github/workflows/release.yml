@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [upgrade, released, applications, install]
+        group: [upgrade, applications, install]
     uses: ./.github/workflows/slow-group.yml
     with: {group: "${{ matrix.group }}"}
   packages:
@@ -97,7 +97,7 @@ jobs:
       - env: {GH_TOKEN: "${{ github.token }}"}
         run: >-
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --draft
-          --notes "[What is new, and how to upgrade]($SYNCPAY_REPOSITORY/blob/$GITHUB_REF_NAME/Sources/Manual/Reference/Upgrading.md#releases)"
+          --notes "[How to upgrade]($SYNCPAY_REPOSITORY/blob/$GITHUB_REF_NAME/Sources/Manual/Reference/Upgrading.md)"
           files/*
   # PyPI needs an environment of its own for each project that does not exist yet.
   pypi:

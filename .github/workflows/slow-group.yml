@@ -12,7 +12,7 @@ jobs:
     container: {image: "swift:6.3-bookworm", options: --privileged --init}
     steps:
       - run: apt-get update && apt-get install -y bzip2 curl python3-venv zstd
-      # The groups upgrade and released need the commits of earlier releases.
+      # The group upgrade needs the commit of the last release.
       - uses: actions/checkout@v6
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: mamba-org/setup-micromamba@v3

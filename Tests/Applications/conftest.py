@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import contextlib
+import ctypes
 import functools
 import importlib
 import inspect
@@ -11,6 +12,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -180,6 +182,9 @@ class PatientClient(httpx.Client):
 
 
 class Cluster:
+    # Most tests pay from accounts that they never open.
+    rules = ("cluster.first_rules=lenient",)
+
     def __init__(self, directory, count, settings, ca):
         self.directory, self.count, self.settings, self.ca = directory, count, settings, ca
         self.ports = [reserve_port() for _ in range(2 * count)]
@@ -192,7 +197,7 @@ class Cluster:
         peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
         settings = [
             f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
-            f"cluster.members={peers}", f"http.port={self.ports[n]}",
+            f"cluster.members={peers}", f"http.port={self.ports[n]}", *self.rules,
             *(setting.replace("{n}", str(n)) for setting in self.settings),
         ]  # fmt: skip
         log = f"{self.directory}/node{n}.log"
@@ -284,7 +289,9 @@ class Cluster:
         """Makes so many lists of 8,000 payments."""
         with self.http() as http:
             body = {"json": [{"sender": "bank", "receiver": "shop", "amount": 1}] * 8000}
-            assert all(http.post("/v1/payments", **body).is_success for _ in range(count))
+            for _ in range(count):
+                key = {"Idempotency-Key": new_id()}
+                assert http.post("/v1/payments", headers=key, **body).is_success
 
     def back_up(self):
         (self.directory / "policy").write_text(self.http().get("/v1/trust-policy").text)
@@ -320,10 +327,12 @@ def start(tmp_path):
     """Starts a cluster, and ends it after the test."""
     clusters = []
 
-    def start(count=3, *settings, ca=None, directory=None):
+    def start(count=3, *settings, ca=None, directory=None, lenient=True):
         directory = directory or tmp_path / f"cluster{len(clusters)}"
         directory.mkdir(exist_ok=True)
         clusters.append(cluster := Cluster(directory, count, settings, ca))
+        if not lenient:
+            cluster.rules = ()
         for n in range(count):
             cluster.start(n)
         eventually(lambda: all(map(cluster.is_ready, cluster.urls)))
@@ -333,6 +342,40 @@ def start(tmp_path):
     for cluster in clusters:
         for n in cluster.processes:
             cluster.kill(n)
+
+
+@pytest.fixture
+def outer():
+    """Moves the test into a network of its own, and gives an address there that is not loopback."""
+    libc, network, address = ctypes.CDLL(None, use_errno=True), 0x40000000, "198.18.0.1"
+    with open("/proc/thread-self/ns/net") as before:
+        if libc.unshare(network):
+            pytest.skip(f"no network namespaces here: {os.strerror(ctypes.get_errno())}")
+        try:
+            script = (
+                f"PATH=$PATH:/usr/sbin:/sbin; ip link set lo up; ip address add {address} dev lo"
+            )
+            run("sh", "-ec", script)
+            yield address
+        finally:
+            assert libc.setns(before.fileno(), network) == 0
+
+
+@contextlib.contextmanager
+def recording(host, talk=lambda connection: connection.recv(4096)):
+    """A server that lists what `talk` returns for each connection. Gives its address and list."""
+    server, seen = socket.create_server((host, 0)), []
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                with server.accept()[0] as connection, contextlib.suppress(OSError):
+                    seen.append(talk(connection))
+
+    threading.Thread(target=serve, daemon=True).start()
+    with server:
+        yield f"{host}:{server.getsockname()[1]}", seen
+        server.shutdown(socket.SHUT_RDWR)
 
 
 @pytest.fixture
@@ -422,8 +465,8 @@ def started(command, seconds, world, stack, **variables):
 class Guarded:
     """A cluster that demands keys."""
 
-    def __init__(self, cluster, socket):
-        self.cluster, self.socket, self.keys = cluster, socket, {}
+    def __init__(self, cluster, path):
+        self.cluster, self.socket, self.keys = cluster, path, {}
 
     def admin(self, *words):
         return run(f"{BIN}/syncpay", *words, "--node", f"unix:{self.socket}")
@@ -439,9 +482,9 @@ def guarded(start):
     # The path of a socket has at most 107 bytes.
     with tempfile.TemporaryDirectory() as home:
 
-        def guarded(count=1, *more):
-            own = "http.authentication=required", f"admin.socket={home}/{{n}}"
-            cluster = start(count, *own, *more)
+        def guarded(count=1, *more, mode="required", **options):
+            own = f"http.authentication={mode}", f"admin.socket={home}/{{n}}"
+            cluster = start(count, *own, *more, **options)
             return Guarded(cluster, f"{home}/0")
 
         yield guarded
@@ -481,8 +524,23 @@ def group(*members, **more):
     return {"type": "group", "operations": list(members), **more}
 
 
+def new_id():
+    """An id of the form that nodes and clients generate."""
+    bits = time.time_ns() // 10**6 << 80 | int.from_bytes(os.urandom(10))
+    letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+    return "txn_" + "".join(letters[bits >> shift & 31] for shift in range(125, -1, -5))
+
+
+def named(operation):
+    """The operation with an id: its own, or a new one."""
+    if not isinstance(operation, dict) or "transaction_id" in operation:
+        return operation
+    return operation | {"transaction_id": new_id()}
+
+
 def operate(http, operations, query=""):
-    """The answers to a list."""
+    """The answers to a list. Operations without an id get a new one."""
+    operations = list(map(named, operations))
     answer = http.post("/v1/operations" + query, json=operations)
     assert answer.status_code == 200, answer.text
     return answer.json()

@@ -78,7 +78,7 @@ def echoed(request, forward):
 
 
 def unmarked(request, forward):
-    """As a node before 1.4.0 responds."""
+    """Passes the node's response on without the field that shows who wrote it."""
     response = forward()
     respond(request, response.status_code, response.content.replace(b',"source":"syncpay"', b""))
 

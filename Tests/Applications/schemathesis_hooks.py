@@ -11,9 +11,7 @@ BEYOND_SCHEMA = [
     ("same_account", ""),
     ("field_unsupported", ""),
     ("transaction_id_differs", ""),
-    ("amount_too_precise", ""),
-    ("floor_too_precise", ""),
-    ("ceiling_too_precise", ""),
+    ("_too_precise", ""),
     ("amount_invalid", "needs the field balancing"),
     ("force_invalid", "false with balancing"),
     ("spending_limits_invalid", "absent if the request has spending_limit"),
@@ -83,5 +81,6 @@ def filter_failure(context, failure, case, response):
         return body["code"] != "cluster_not_upgraded"
     if name == "AcceptedNegativeData" and isinstance(body, list):
         # A list is answered 200, with the refusal in the place of its element.
-        return not any(item.get("http_status") == 400 for item in body)
+        # A null amount under a used id is compared with the logged request first, which gives 422.
+        return not any(item.get("http_status") in (400, 422) for item in body)
     return True

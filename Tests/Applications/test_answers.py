@@ -5,7 +5,7 @@ import random
 import socket
 
 import pytest
-from conftest import BIN, Cluster, eventually, every_type, operate, payment, run
+from conftest import BIN, Cluster, eventually, every_type, named, operate, payment, run
 
 
 def exchange(cluster, request):
@@ -60,8 +60,14 @@ def test_a_field_that_would_change_what_moves_is_refused(path, start):
         ("balancing", None),
         ("metadata", {}),
     ]:
-        assert send(**{name: value})["ignored_fields"] == [name]
-    assert send(reference=None, transaction_id=None)["status"] == "success"
+        answer = send(**{name: value})
+        if path == "/payment":
+            assert answer["ignored_fields"] == [name]
+        elif value == "payment":
+            assert answer["code"] == "transaction_id_missing"
+        else:
+            assert (answer["code"], answer["field"]) == ("field_unknown", name)
+    assert send(reference=None, transaction_id="own")["status"] == "success"
     assert send(transaction_id=None, transactionId="given")["transaction_id"] == "given"
 
 
@@ -120,20 +126,18 @@ def test_counts_leave_no_type_of_operation_out(start):
     assert json.loads(audit("skew"))["other_operation_count"] == 11
 
 
-def test_a_dry_run_says_so_if_the_cluster_is_not_upgraded(tmp_path):
-    # The third member never starts, so its feature level is not known.
+def test_a_new_cluster_takes_every_operation_as_soon_as_it_takes_a_payment(tmp_path):
     cluster = Cluster(tmp_path, 3, (), None)
     try:
-        for n in range(2):
+        for n in range(3):
             cluster.start(n)
-        for n in range(2):
+        for n in range(3):
             eventually(lambda n=n: socket.socket().connect_ex(("127.0.0.1", cluster.ports[n])) == 0)
             http, plain = cluster.http(n), {"sender": "a", "receiver": "b", "amount": "1"}
             eventually(lambda http=http, plain=plain: http.post("/payment", json=plain).is_success)
             for query in "?dry_run=true", "":
-                assert http.post("/v1/payments" + query, json=plain).json()["code"] == "applied"
-                hold = http.post("/v1/holds" + query, json=plain)
-                assert (hold.status_code, hold.json()["code"]) == (503, "cluster_not_upgraded")
+                for path in "/v1/payments", "/v1/holds":
+                    assert http.post(path + query, json=named(plain)).json()["code"] == "applied"
     finally:
         for n in cluster.processes:
             cluster.kill(n)

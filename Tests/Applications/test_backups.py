@@ -22,7 +22,7 @@ def back_up(cluster, *more, status=0):
 
 def restores(cluster):
     shutil.rmtree(cluster.directory / "drill", ignore_errors=True)
-    words = "restore", "hourly", "--data=drill", "--number=1"
+    words = "restore", "hourly", "--data=drill", "--number=1", "--trust-backup"
     return "replayed" in run(f"{BIN}/syncpay", *words, cwd=cluster.directory)
 
 

@@ -15,7 +15,7 @@ from urllib.parse import quote, unquote
 
 import httpx
 import pytest
-from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
+from conftest import BIN, ENVIRONMENT, eventually, group, named, operate, payment, run
 from ofxstatement.plugins.iso20022 import Iso20022Parser
 from pycamt.parser import Camt053Parser
 from pyiso20022.camt.camt_053_001_08 import Document
@@ -25,7 +25,7 @@ from xsdata.formats.dataclass.parsers import XmlParser
 IBAN = "DE89370400440532013000"
 NAMES = [IBAN, "a:b  c;(d)/=1+2", "(x)", '/Zoë//<&>"%41|,', "~t", "n" * 100, "a", "a/b", "[*!"]
 AMOUNTS = {"EUR": "12.34", "JPY": "1250", "KWD": "1.250", "PTS": "0.0007"}
-ALWAYS = ["--from=2020-01-01", "--to=2200-01-01"]
+ALWAYS = ["--from=2020-01-01T00:00:00Z", "--to=2200-01-01T00:00:00Z"]
 UTF8 = ENVIRONMENT | {"LC_ALL": "C.UTF-8"}
 
 
@@ -108,7 +108,7 @@ def test_statements_of_node_and_audit_are_equal_and_follow_each_other(shop):
     ]
     numbers, closing = [], {"balance": "0.00", "held_in": "0.00", "held_out": "0.00"}
     for start, end in itertools.pairwise(cuts):
-        asked = [*account, f"--from={start}", f"--to={end}", "--zone=Europe/Berlin"]
+        asked = [*account, f"--from={start}", f"--to={end}", "--zone=Europe/Berlin", "--dates=time"]
         for form in ["table", "csv", "html", "json"]:
             text = shop.audit("statement", *asked, "--format", form)
             text, _, note = text.partition("syncpay-audit: note: the log ends at ")
@@ -176,7 +176,9 @@ def test_camt053_is_valid_and_another_reader_gets_the_same_sums(shop, tmp_path):
 def test_camt053_refuses_a_balance_of_19_digits(start):
     url = start(1, "payment.amount_max=900000000000000").urls[0]
     rows = [{"sender": "a", "receiver": "b", "amount": 900_000_000_000_000}] * 12
-    httpx.post(url + "/v1/payments", json=rows, trust_env=False).raise_for_status()
+    httpx.post(
+        url + "/v1/payments", json=list(map(named, rows)), trust_env=False
+    ).raise_for_status()
     asked = [f"{BIN}/syncpay", "statement", "--node", url, "--account=b", *ALWAYS]
     assert "18 digits" in run(*asked, "--as=camt053", status=1)
     assert "10,800,000,000,000,000.00" in run(*asked)
@@ -285,7 +287,7 @@ def test_a_statement_and_an_export_say_where_their_log_ends(start, tmp_path):
         text = run(f"{BIN}/syncpay", "statement", node, "--account=b", *period, "--as=camt053")
         return re.search("<Stmt><Id>(.*?)<", text)[1]
 
-    past = "--from=2020-01-01", "--to=2020-02-01"
+    past = "--from=2020-01-01", "--to=2020-02-01", "--dates=time"
     ids = camt(*ALWAYS), camt(*ALWAYS), camt(*past)
     cluster.pay("later", receiver="b")
     assert ids[0] == ids[1] != camt(*ALWAYS) and ids[2] == camt(*past)

@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from conftest import events, group, operate, payment
+from conftest import events, group, named, operate, payment
 
 
 def wide_groups(http, count):
@@ -14,7 +14,7 @@ def wide_groups(http, count):
 
 
 def refunds(count):
-    return [{"type": "refund", "payment": f"g{n}"} for n in range(count)]
+    return [named({"type": "refund", "payment": f"g{n}"}) for n in range(count)]
 
 
 def test_others_pay_between_the_parts_of_a_long_list_and_the_leader_stays(start):

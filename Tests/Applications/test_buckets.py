@@ -12,6 +12,7 @@ import subprocess
 import threading
 import time
 from datetime import datetime
+from email.utils import formatdate
 
 import httpx
 import pytest
@@ -48,9 +49,9 @@ class Site:
     def verify(self, *words, url=None, **more):
         return self.run("syncpay-audit", "verify", url or self.url, *words, **more)
 
-    def restore(self, *words, **more):
+    def restore(self, *words, policy="policy", **more):
         shutil.rmtree(self.cluster.directory / "drill", ignore_errors=True)
-        words = "restore", self.url, "--data=drill", "--number=1", "--policy=policy", *words
+        words = "restore", self.url, "--data=drill", "--number=1", f"--policy={policy}", *words
         return (self.run if more.get("status") else self.json)("syncpay", *words, **more)
 
     def histories(self):
@@ -381,9 +382,9 @@ def test_a_restore_until_lists_what_it_leaves_out(kind, site):
     )
     s.cluster.pay("last")
     s.back_up("--incremental")
-    words = f"--until={ends[2][0]}", "--policy=later"
+    words = (f"--until={ends[2][0]}",)
     s.keep_policy("later")
-    assert s.restore(*words)["events"] == ends[2][0]
+    assert s.restore(*words, policy="later")["events"] == ends[2][0]
 
     if kind == "bucket":
         del s.bucket[s.bucket.names("/pieces/")[-1]]
@@ -394,7 +395,7 @@ def test_a_restore_until_lists_what_it_leaves_out(kind, site):
     assert "may contain a period closing" in s.restore(words[0], status=1)
     assert "only up to event" in s.restore("--until=2200-01-01", status=1)
     assert s.restore(words[0], "--reopen-periods")["left_out"]["unread"]
-    s.restore(*words, "--reopen-periods", status=1)
+    s.restore(*words, "--reopen-periods", policy="later", status=1)
 
 
 @pytest.mark.slow
@@ -560,12 +561,15 @@ def test_lists_in_pages_a_wrong_clock_and_a_store_without_conditions(site, store
     s.cluster.pay("one")
 
     def change(request, forward):
+        # The proxy's clock is ten minutes ahead, which the store behind it still accepts.
+        now = time.time() + 600
+        if abs(datetime.fromisoformat(request.headers["x-amz-date"]).timestamp() - now) > 300:
+            return refusal(403, "RequestTimeTooSkewed", Date=formatdate(now, usegmt=True))
         return refusal(501, "") if "If-None-Match" in request.headers else forward()
 
     with proxy(store, change) as seen:
-        command = "faketime", "--exclude-monotonic", "-f", "+1d", f"{BIN}/syncpay", "backup"
-        run(*command, s.url, *s.nodes, env=store.variables(AWS_ENDPOINT_URL=seen.url))
-    first, second = (one.headers["x-amz-date"][:8] for one in seen.requests[:2])
+        s.back_up(AWS_ENDPOINT_URL=seen.url)
+    first, second = (datetime.fromisoformat(one.headers["x-amz-date"]) for one in seen.requests[:2])
     swapped = re.compile(rb"(<Contents>.*?</Contents>)(<Contents>.*</Contents>)", re.DOTALL)
 
     def unordered(_, forward):
@@ -574,7 +578,8 @@ def test_lists_in_pages_a_wrong_clock_and_a_store_without_conditions(site, store
 
     with proxy(store, unordered) as other:
         assert "in their order" in s.verify(status=2, AWS_ENDPOINT_URL=other.url)
-    assert first > second and any("continuation-token" in one.path for one in seen.requests)
+    assert (second - first).total_seconds() > 300
+    assert any("continuation-token" in one.path for one in seen.requests)
     assert s.restore()["events"] == s.sequence()
 
 

@@ -5,7 +5,7 @@ import signal
 from decimal import Decimal
 
 import syncpay
-from conftest import BIN, ROOT, events, eventually, group, operate, payment, run
+from conftest import BIN, ROOT, events, eventually, group, named, operate, payment, run
 
 
 def hold(id, amount="40", **more):
@@ -17,7 +17,8 @@ def adjust(id, **more):
 
 
 def clearing(id, amount, **more):
-    return {"type": "capture", "hold": id, "amount": amount, "force": True, **more}
+    stated = {} if amount is None else {"amount": amount}
+    return {"type": "capture", "hold": id, "force": True, **stated, **more}
 
 
 def codes(http, *operations):
@@ -42,9 +43,8 @@ def test_the_original_routes_name_force_also_in_a_rejection(start):
     plain = {"sender": "ann", "receiver": "shop", "amount": 5, "force": True}
     for state, code in ("open", "insufficient_funds"), ("frozen", "account_frozen"):
         operate(http, [{"type": "change_account", "account": "ann", "state": state}])
-        listed = http.post("/v1/payments", json=[plain]).json()[0]
-        for body in http.post("/payment", json=plain).json(), listed:
-            assert (body["code"], body["ignored_fields"]) == (code, ["force"])
+        body = http.post("/payment", json=plain).json()
+        assert (body["code"], body["ignored_fields"]) == (code, ["force"])
 
 
 def test_retries_the_feed_search_and_exports_repeat_the_first_response(start):
@@ -140,7 +140,8 @@ def test_a_raise_needs_pay_and_force_its_own_role(guarded):
     raised = adjust("h", amount="50", transaction_id="raise")
     assert codes(issuer, hold("h"), raised) == ["applied"] * 2
     assert codes(shop, raised) == ["hold_unknown"]
-    assert shop.post("/v1/holds/h/adjust", json={"amount": "1"}).json()["code"] == "hold_unknown"
+    lowered = shop.post("/v1/holds/h/adjust", json=named({"amount": "1"}))
+    assert lowered.json()["code"] == "hold_unknown"
     assert codes(shop, clearing("h", "60"), group(clearing("h", "60"))) == ["role_missing"] * 2
     assert codes(issuer, payment("ann", "shop", force=True)) == ["role_missing"]
     assert codes(network, clearing("h", "60")) == ["applied"]
@@ -157,14 +158,16 @@ def test_force_is_refused_or_named_where_it_does_not_apply(start, tmp_path):
         assert "force" in response.text + str(response.headers)
     file = tmp_path / "file.csv"
     file.write_text("transaction_id,sender,receiver,amount,currency,force\nf,a,b,1,USD,true\n")
-    assert "'force'" in run(f"{BIN}/syncpay", "pay", f"--file={file}", f"--node={cluster.urls[0]}")
+    words = "pay", f"--file={file}", f"--node={cluster.urls[0]}"
+    assert "'force'" in run(f"{BIN}/syncpay", *words, status=64)
+    run(f"{BIN}/syncpay", *words, "--ignore-column=force")
     assert cluster.metric("ledger_forced_operations_total") == 0
 
 
 def test_a_statement_has_an_empty_hold_that_was_raised(start):
     http = start(1).http()
     operate(http, [hold("h", balancing="sender"), adjust("h", amount="5")])
-    found = http.get("/v1/accounts/ann/statement?from=2020-01-01&to=2200-01-01").json()
+    found = http.get("/v1/accounts/ann/statement?from=2020-01-01&to=2200-01-01&dates=time").json()
     assert [one["remaining"] for one in found["open_holds"]] == ["-5.00"]
 
 
@@ -178,12 +181,12 @@ def test_the_python_client_offers_them(start, connect):
         assert [one.amount for one in client.operations(only_forced=True)] == [1, 9]
 
 
-def test_a_file_of_json_names_the_force_that_it_ignores(start, tmp_path):
+def test_a_file_of_json_with_force_is_refused(start, tmp_path):
     (tmp_path / "a.ndjson").write_text(
         '{"transaction_id":"a","sender":"a","receiver":"b","amount":"1","force":true}\n' * 2
     )
     words = "pay", "--file=a.ndjson", f"--node={start(1).urls[0]}"
-    assert run(f"{BIN}/syncpay", *words, cwd=tmp_path).count("'force' is not read") == 1
+    assert run(f"{BIN}/syncpay", *words, cwd=tmp_path, status=64).count("'force': 'true'") == 1
 
 
 def test_a_restriction_does_not_lift_a_stricter_one(start):

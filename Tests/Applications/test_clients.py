@@ -31,10 +31,11 @@ import re
 import signal
 import time
 from contextlib import ExitStack
+from types import SimpleNamespace
 
 import gateway as g
 import pytest
-from conftest import certificate, eventually, operate, payment, run, started
+from conftest import certificate, eventually, operate, payment, recording, run, started
 from servers import serving
 
 COMMANDS = ["pay", "file"]
@@ -142,18 +143,6 @@ def paid(count):
     return lambda world: world.cluster.pay(*(f"new{n}" for n in range(count)))
 
 
-def of_the_release(answer):
-    """As a node of the release 484cbf6a refuses a whole position."""
-    error = {"error": "after must be a whole number", "code": "parameter_invalid", "field": "after"}
-    return [json.dumps(error).encode() if b"history_differs" in answer else answer]
-
-
-def without_positions(answer):
-    """As a node of the release 484cbf6a gives a page."""
-    page = json.loads(answer)
-    return [json.dumps({name: page[name] for name in ("events", "next", "watermark")}).encode()]
-
-
 A, B = "a,ann,1,1", "b,ann,2,1"
 LONG = [f"p{n},ann,1,{60_000 if n == 1100 else 100}" for n in range(1200)]
 LONG[7] = "p7,shop,1,1"
@@ -196,18 +185,10 @@ SCENARIOS = {
         tries(g.instead(*g.BUSY), g.instead(*g.REVOKED)),
         (f"send {A}", "refused:api_key_invalid"),
     ],
-    "a node that does not mark its errors": [
+    "an error without a node's mark is retried": [
         {"commands": True, "seconds": 30},
-        made({"type": "open_account", "account": "poor", "floor": "0"}),
-        tries(g.unmarked),
-        (
-            f"send {A} c,poor,1,1 d,shop,1,1 e,ann,2000000,1",
-            "applied rejected:insufficient_funds refused:same_account refused:amount_too_large",
-        ),
-        tries(g.lost, g.unmarked),
-        ("send a,ann,5,1", "refused:transaction_id_reused"),
-        tries(g.instead(403, {"error": "no such rule", "code": "role_missing"})),
-        (f"send {B}", "refused:role_missing"),
+        tries(g.afterwards(403, {"error": "no such rule", "code": "role_missing"}), g.passed),
+        (f"send {A}", "again"),
     ],
     "a limit that was lowered": [
         {"commands": True},
@@ -217,10 +198,12 @@ SCENARIOS = {
         ("send b,ann,50,1", "refused:amount_too_large"),
     ],
     "movements on several pages": [
-        made(*(
-            payment("bank", "eve", currency="EUR", value_date=f"2020-01-0{day}")
-            for day in [1, *[2] * 1000, 3, 4]
-        )),
+        made(
+            *(
+                payment("bank", "eve", currency="EUR", value_date=f"2020-01-0{day}")
+                for day in [1, *[2] * 1000, 3, 4]
+            )
+        ),
         ("movements eve 2020-01-02 2020-01-03", "1.00 1001 2020-01-03 1002.00"),
     ],
     "slow answers": [
@@ -272,20 +255,6 @@ SCENARIOS = {
         ("read $1", ""),
         ("next", "b .*"),
         ("next", "end"),
-    ],
-    "pages without positions": [
-        (f"send {A} {B}", "applied applied"),
-        answers(without_positions),
-        ("read 0", ""),
-        ("next", r"a payment (\d+)"),
-        ("read $1", ""),
-        ("next", "b .*"),
-        ("next", "end"),
-    ],
-    "a node that cannot check a position": [
-        answers(of_the_release),
-        ("follow 1-0123456789abcdef", ""),
-        ("next", "unavailable"),
     ],
     "rights that become narrower": [
         (f"send {A}", "applied"),
@@ -447,3 +416,37 @@ def test_tls_needs_the_authority(client, driver, variable, start, tmp_path):
     assert run(*driver, "1.5", url, input=f"send {A}\n") == "unavailable\n"
     trusting = os.environ | {variable: ca}
     assert run(*driver, "30", url, input=f"send {A}\n", env=trusting) == "applied\n"
+
+
+@pytest.mark.parametrize("client", ["python", "asyncio", "typescript", "go", "swift", "pay"])
+def test_a_key_leaves_the_host_in_clear_only_if_the_address_says_so(driver, client, request):
+    command, key = driver(client), "syncpay_" + "a" * 16 + "_" + "b" * 64
+    other = request.getfixturevalue("outer")
+    for scheme, host, is_plain in (
+        ("", other, False),
+        ("http://", other, True),
+        ("", "127.0.0.1", True),
+    ):
+        with recording(host) as (address, seen), ExitStack() as stack:
+            world = SimpleNamespace(urls=[scheme + address])
+            started(command, 3, world, stack, KEY=key, SYNCPAY_API_KEY=key)("send a,bank,1,1")
+            assert (key.encode() in eventually(lambda s=seen: b"".join(s))) == is_plain
+
+
+@pytest.mark.parametrize("client", ["python", "typescript", "go", "swift", "pay"])
+def test_a_key_does_not_follow_a_member_to_another_host_in_clear(driver, client, request):
+    command, other = driver(client), request.getfixturevalue("outer")
+    guarded = request.getfixturevalue("guarded")
+    with recording(other) as (address, seen), ExitStack() as stack:
+        world = guarded(2, lenient=False)
+        world.client("shop", "pay")
+        cluster, key = world.cluster, world.keys["shop"]
+        cluster.settings = [*cluster.settings, f"http.advertise={address}"]
+        cluster.restart(1)
+        eventually(lambda: address in cluster.http(key=key).get("/v1/members").text)
+        seeds = SimpleNamespace(urls=[cluster.urls[0].removeprefix("http://")])
+        ask = started(command, 2, seeds, stack, KEY=key, SYNCPAY_API_KEY=key)
+        assert ask("send a,bank,1,1") == "rejected:unknown_account\n"
+        cluster.kill(0)
+        assert ask("send b,bank,1,1") in ("unavailable\n", "in_doubt\n")
+    assert not any(key.encode() in data for data in seen)

@@ -11,9 +11,9 @@ from decimal import Decimal, localcontext
 
 import pytest
 import syncpay
-from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
+from conftest import BIN, ENVIRONMENT, eventually, group, named, operate, payment, run
 
-ALWAYS = ["--from=2020-01-01", "--to=2200-01-01"]
+ALWAYS = ["--from=2020-01-01T00:00:00Z", "--to=2200-01-01T00:00:00Z"]
 
 
 def check(account, **conditions):
@@ -69,7 +69,7 @@ def test_a_rejection_names_the_account_to_those_who_may_know_it(guarded):
     assert bank.get("/v1/operations/" + answers[0]["transaction_id"]).json()["account"] == "ann"
     pairs = ("ann", "bob"), ("bob", "cy"), ("bob", "ann")
     sent = [{"sender": sender, "receiver": receiver, "amount": 1} for sender, receiver in pairs]
-    items = bank.post("/v1/payments", json=sent).json()
+    items = bank.post("/v1/payments", json=list(map(named, sent))).json()
     found = [(item.get("field"), item.get("account")) for item in items]
     assert found == [("sender", "ann"), (None, None), ("receiver", "ann")]
 
@@ -146,10 +146,10 @@ def test_strict_rules_reject_a_typo_and_a_forgotten_currency(start, tmp_path):
     listed.write_text("transaction_id,sender,receiver,amount,currency\nf,bank,other/c3,1,EUR\n")
     said = at_terminal(*words[:4], f"--file={listed}")
     assert "opens the account 'other/c3'" in said and "'bank'" not in said
-    assert "syncpay policy strict" in cluster.doctor()[1]
+    assert "syncpay policy safe" in cluster.doctor()[1]
 
     cli(cluster, "policy", "strict")
-    assert "policy strict" not in cluster.doctor()[1] + cluster.ask("/v1/findings").text
+    assert "policy safe" not in cluster.doctor()[1] + cluster.ask("/v1/findings").text
 
     def failure(*words):
         return cli(cluster, *words, "--id", str(random.random()), status=1)

@@ -76,7 +76,7 @@ def test_a_value_date_is_part_of_the_operation(start):
 
     plain = {"sender": "a", "receiver": "c", "amount": 1, "value_date": "2020-01-01"}
     assert http.post("/payment", json=plain).json()["ignored_fields"] == ["value_date"]
-    assert http.post("/v1/payments", json=[plain]).json()[0]["ignored_fields"] == ["value_date"]
+    assert http.post("/v1/payments", json=[plain]).json()[0]["code"] == "field_unknown"
     assert on(http, "c", "2020-12-31")["balance"] == "0.00"
 
 
@@ -371,6 +371,8 @@ def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
     file.write_text(head + "a,b,2,USD,01/02/2021\n")
     assert "line 4: the date '01/02/2021' is ambiguous" in cli(cluster, *words, status=64)
     file.write_text(head + "a,b,2,USD,1 Dec 2021\n")
+    assert "line 3: the row has no date" in cli(cluster, *words, status=64)
+    words += (f"--date={today()}",)
     assert "2021-12-01" in cli(cluster, *words, "--dry-run")
     assert "3 made." in cli(cluster, *words)
     assert "5.00" in cli(cluster, "accounts", "show", "b", "--on=2021-11-30")
@@ -379,36 +381,34 @@ def test_a_file_with_dates_is_paid_once_also_through_its_copy(start, tmp_path):
     assert found == ["0.00", "5.00", "7.00", "8.00"]
     close(cluster.http(), "2021-12-31")
     again = "pay", "--file", f"{file}.with-ids"
-    assert "3 made before" in cli(cluster, *again, "--column=value_date=value_date")
-    forgotten = cli(cluster, *again, status=1)
-    assert "--column 'value_date=value_date'" in forgotten and "0 made, 1 made before" in forgotten
+    assert "3 made before" in cli(cluster, *again)
     file.write_text("transaction_id,sender,receiver,amount,currency,Date\nx,a,b,5,USD,2022-01-05\n")
-    cli(cluster, "pay", "--file", file)
+    cli(cluster, "pay", "--file", file, "--ignore-column=Date")
     assert "a new id would pay again" in cli(cluster, *words[:4], status=1)
 
 
 def test_an_export_takes_its_dates_to_another_cluster(start, tmp_path):
     first = start(1)
+    # At any time, one of these zones has another day than UTC.
+    is_early = datetime.datetime.now(datetime.UTC).hour < 11
+    cli(first, "policy", "set", "books.zone", "Etc/GMT+12" if is_early else "Etc/GMT-14")
     operate(first.http(), history(40))
-    rows = read(first.http(), "/v1/trial-balance", through="2022-06-30")["rows"]
+
+    def books(cluster):
+        days = "2022-06-30", today() - DAY, today(), today() + DAY
+        return [read(cluster.http(), "/v1/trial-balance", through=day)["rows"] for day in days]
 
     def export(*words):
         command = [f"{BIN}/syncpay", "export", *words, "--node", first.urls[0]]
         return subprocess.run(command, capture_output=True, text=True, env=ENVIRONMENT, check=True)
 
-    plain, dated = export(), export("--dates")
-    assert "value_date" not in plain.stdout and "--dates adds them" in plain.stderr
-    assert "have no value date" in dated.stderr
-    assert export("--dates", "--from=2020-01-01").stdout == dated.stdout
-    for name, text in (
-        ("a.csv", dated.stdout),
-        ("a.ndjson", export("--dates", "--output=ndjson").stdout),
-    ):
-        (tmp_path / name).write_text(text)
+    text = export().stdout
+    assert export("--dates", "--from=2020-01-01").stdout == text
+    for name, content in ("a.csv", text), ("a.ndjson", export("--output=ndjson").stdout):
+        (tmp_path / name).write_text(content)
         words, second = ("pay", "--file", tmp_path / name), start(1)
-        cli(second, *words, "--column=value_date=value_date")
-        assert read(second.http(), "/v1/trial-balance", through="2022-06-30")["rows"] == rows
-        assert "0 made," in cli(first, *words, "--column=value_date=value_date")
+        cli(second, *words)
+        assert books(second) == books(first)
         assert "0 made," in cli(first, *words)
 
 

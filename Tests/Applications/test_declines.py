@@ -70,7 +70,7 @@ def test_the_owner_reads_them_and_a_stranger_learns_no_account(guarded):
     assert ids(ann.get("/v1/events?after=0").json()["events"]) == expected
 
 
-def test_the_index_of_a_release_finds_them_without_a_rebuild(start, tmp_path):
+def test_an_old_index_is_rebuilt_and_finds_them(start, tmp_path):
     unpack_operations("9c4771c7", tmp_path)
     (tmp_path / "n1").rename(tmp_path / "node0")
     cluster = start(1, "cluster.name=operations", directory=tmp_path)
@@ -80,7 +80,7 @@ def test_the_index_of_a_release_finds_them_without_a_rebuild(start, tmp_path):
     name = declined[0]["account"]
     found = ids(read(http, f"{path}&account={name}"))
     assert {one["transaction_id"] for one in declined if one["account"] == name} <= set(found)
-    assert "it is rebuilt" not in cluster.said()
+    assert "of another release" in cluster.said() and "corrupted" not in cluster.said()
 
 
 def test_a_missing_permission_is_named_as_far_as_that_reveals_nothing(guarded):

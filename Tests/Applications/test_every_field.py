@@ -59,6 +59,7 @@ OPERATIONS = {
     | DATED,
     "share": {"type": "group", "total": "4.00", "operations": SHARING},
     "limits": {"type": "change_account"} | ANN | SEVERAL,
+    "lift": {"type": "change_account", "state": "frozen", "lift": True} | ANN | {"account": "card"},
     "close": {"type": "close_period", "through": "2020-01-31", "unchanged_since": 0},
 }  # fmt: skip
 
@@ -135,7 +136,7 @@ def plain(value):
     return f"{Decimal(text):.2f}" if re.fullmatch(r"-?\d+(\.\d+)?", text) else text
 
 
-PERIOD = "currency=EUR&from=2020-01-01&to=2200-01-01"
+PERIOD = "currency=EUR&from=2020-01-01&to=2200-01-01&dates=time"
 
 
 @pytest.fixture(scope="module")
@@ -143,7 +144,9 @@ def entries(cluster, schemas):
     """Ann's entries by their numbers, with all that the API says about them."""
     found = {}
     pages = [
-        cluster.ask(f"/v1/accounts/ann/statement?{PERIOD}&dates=value").json()["entries"],
+        cluster.ask("/v1/accounts/ann/statement?" + PERIOD.replace("=time", "=value")).json()[
+            "entries"
+        ],
         cluster.ask("/v1/movements?account=ann&currency=EUR").json()["movements"],
         cluster.ask(f"/v1/accounts/ann/statement?{PERIOD}").json()["entries"],
         cluster.ask("/v1/accounts/ann/entries?currency=EUR").json()["entries"],
@@ -214,7 +217,8 @@ def test_every_output_has_every_field_of_an_entry(cluster, entries, database, re
     node, backup = f"--node={cluster.urls[0]}", cluster.directory / "backup"
     path = f"/v1/accounts/ann/statement?{PERIOD}&format=csv"
     check("statement.csv", "node", table(cluster.ask(path).text))
-    words = "--account=ann", "--currency=EUR", "--from=2020-01-01", "--to=2200-01-01"
+    words = ["--account=ann", "--currency=EUR", "--dates=time"]
+    words += ["--from=2020-01-01", "--to=2200-01-01"]
     for name, command in {
         "syncpay": [f"{BIN}/syncpay", "statement", node, *words, "--as"],
         "audit": [f"{BIN}/syncpay-audit", "statement", backup, *words, "--format"],
@@ -263,7 +267,8 @@ def parquet_rows(cluster, table, directory):
 
 def test_every_output_has_every_field_of_an_account(cluster, schemas, tmp_path):
     account = cluster.ask("/v1/accounts/ann?currency=EUR").json()
-    assert set(account) == set(schemas["Account"]["properties"])
+    # Only an account without a floor can have the field opened.
+    assert set(account) == set(schemas["Account"]["properties"]) - {"opened"}
     assert all(plain(value) for name, value in account.items() if name != "held_in"), account
     node = f"--node={cluster.urls[0]}"
     show = f"{BIN}/syncpay", "accounts", "show", "ann", "--currency=EUR", node

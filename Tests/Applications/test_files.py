@@ -120,7 +120,8 @@ def test_a_changed_file_pays_nothing_twice_and_leaves_nothing_out_in_silence(for
         text = write(after, sender).replace("\n", chance.choice(["\n", "\r\n"]))
         words = options.format(sender).split()
         assert pay(cluster, first, *words)[0] in (0, 1), seed
-        second = text.encode(chance.choice(["utf-8", "utf-8-sig", "utf-16"]))
+        plain = "latin-1" if "Latin" in form else "utf-8"
+        second = text.encode(chance.choice([plain, "utf-8-sig", "utf-16"]))
         status, said = pay(cluster, second, *words, is_pipe=not words and seed % 3 == 0)
         made = [(one["receiver"], one["amount"]) for one in paid(cluster, sender)]
         allowed = [(row.receiver, row.amount) for row in pool if len(row.amount) < 9]
@@ -150,6 +151,55 @@ def test_next_months_file_is_not_taken_for_this_ones(start):
     assert re.findall("<EndToEndId>(.*?)<", text) == ["e1", "e2"]
 
 
+def test_a_paid_message_with_other_contents_needs_an_option(start):
+    cluster, renamed = start(1), [row._replace(id=row.id + "x") for row in ROWS]
+    assert pay(cluster, pain(ROWS))[0] == 0
+    longer = [*ROWS, Row("e3", "eve", "5.00", "")]
+    for rows in renamed, [ROWS[0], renamed[1]], longer:
+        for words in [], ["--dry-run"]:
+            status, said = pay(cluster, pain(rows), *words)
+            assert status == 64 and "--allow-changed-message" in said
+    for made in "1 made, 2 made before", "0 made, 3 made before":
+        assert made in pay(cluster, pain(longer), "--allow-changed-message")[1]
+    higher = pain([ROWS[0], ROWS[1]._replace(amount="21.00")])
+    assert pay(cluster, higher, "--allow-changed-message")[0] == 64 and len(paid(cluster)) == 3
+
+
+def test_a_message_that_was_paid_in_part_is_continued_with_the_right_to_pay(guarded):
+    node = guarded()
+    node.client("app", "pay=shop")
+    env = ENVIRONMENT | {"SYNCPAY_API_KEY": node.keys["app"]}
+    parts = pain(ROWS[:1]), pain(ROWS[1:], "other")
+    block = re.search("<PmtInf>.*</PmtInf>", parts[1], re.DOTALL)[0]
+    both = parts[0].replace("</PmtInf>", "</PmtInf>" + block).replace("Txs>1<", "Txs>2<")
+    assert "1 made, 1 refused" in pay(node.cluster, both, env=env)[1]
+    node.admin("access", "set", "app", "pay=shop", "pay=other")
+    assert "1 made, 1 made before" in pay(node.cluster, both, env=env)[1]
+    assert pay(node.cluster, both.replace(">e2<", ">e9<"), env=env)[0] == 64
+
+
+def test_generated_ids_are_checked_with_the_right_to_pay(guarded):
+    node = guarded()
+    node.client("app", "pay=shop")
+    env, head = ENVIRONMENT | {"SYNCPAY_API_KEY": node.keys["app"]}, "receiver,amount\n"
+    words = "--from=shop", "--ids=wages"
+    assert pay(node.cluster, head + "ann,1\nbob,2\n", *words, env=env)[0] == 0
+    for rows in "eve,3\nann,1\nbob,2\n", "\n\nann,1\nbob,2\n", "x,0\nx,0\nann,1\n":
+        status, said = pay(node.cluster, head + rows, *words, env=env)
+        assert status == 64 and "was used before" in said
+    assert "1 made, 2 made" in pay(node.cluster, head + "ann,1\nbob,2\neve,3\n", *words, env=env)[1]
+
+
+@pytest.mark.parametrize("is_pipe", [False, True])
+def test_an_iban_with_wrong_digits_must_be_an_account(start, is_pipe):
+    cluster, row = start(1), Row("e3", "DE00123456780000000001", "5.00", "")
+    status, said = pay(cluster, table([*ROWS, row], "shop"), is_pipe=is_pipe)
+    assert status == 64 and "line 4: the IBAN" in said and not paid(cluster)
+    assert pay(cluster, table([row], "shop"), "--allow-invalid-ibans", is_pipe=is_pipe)[0] == 0
+    assert pay(cluster, table([row._replace(id="e4")], "shop"), is_pipe=is_pipe)[0] == 0
+    assert len(paid(cluster)) == 2
+
+
 def test_another_spelling_of_the_debtor_does_not_pay_again(start):
     cluster, iban = start(1), "DE89 3704 0044 0532 0130 00"
     assert [pay(cluster, pain(ROWS, name))[0] for name in (iban, iban, iban.replace(" ", ""))] == [
@@ -169,7 +219,9 @@ def test_a_file_that_the_release_has_paid_is_recognized(start):
         for n, row in enumerate(ROWS, 1)
     ]
     operate(cluster.http(), earlier)
-    status, said = pay(cluster, pain([*ROWS, Row("", "eve", "5.00", "")], is_named=False))
+    longer = pain([*ROWS, Row("", "eve", "5.00", "")], is_named=False)
+    assert pay(cluster, pain(ROWS, is_named=False))[0] == 0 and pay(cluster, longer)[0] == 64
+    status, said = pay(cluster, longer, "--allow-changed-message")
     assert status == 0 and "1 made, 2 made before" in said
     later = pain(ROWS, is_named=False, day="2199-01-01")
     assert "was paid before 2199" in pay(cluster, later, "--ignore-column=ReqdExctnDt")[1]

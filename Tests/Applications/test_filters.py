@@ -77,7 +77,7 @@ def test_hidden_legs_do_not_match(guarded):
     assert search(fees, "prefix=users/") == search(fees, "currency=USD&amount=7") == []
 
 
-def test_the_index_of_a_release_needs_no_rebuild(start, tmp_path):
+def test_an_old_index_is_rebuilt_with_prefixes_and_amounts(start, tmp_path):
     unpack_operations("9c4771c7", tmp_path)
     (tmp_path / "n1").rename(tmp_path / "node0")
     cluster = start(1, "cluster.name=operations", directory=tmp_path)
@@ -92,4 +92,4 @@ def test_the_index_of_a_release_needs_no_rebuild(start, tmp_path):
     assert ids(read(http, f"{path}&amount={amount}&currency={currency}")) == ids(same)
     under = [p for p in payments if any(p[n].startswith(prefix) for n in ("sender", "receiver"))]
     assert ids(read(http, f"{path}&prefix={prefix}")) == ids(under)
-    assert "it is rebuilt" not in cluster.said()
+    assert "of another release" in cluster.said() and "corrupted" not in cluster.said()

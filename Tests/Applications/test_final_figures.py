@@ -32,7 +32,7 @@ def set_zone(http, name):
 
 
 def released_node(start, directory):
-    """A node at feature level 6, with the index that 1.3.0 has made."""
+    """A node with the data of 1.3.0."""
     unpack_operations("d4bd6a75", directory)
     (directory / "backup").rename(directory / "old")
     (directory / "n1").rename(directory / "node0")
@@ -63,7 +63,7 @@ def test_a_payment_that_is_logged_after_the_cut_off_is_in_the_next_statement(sta
         for n in leader, other:
             cluster.processes[n].send_signal(signal.SIGSTOP)
         paid = pool.submit(operate, sender, [payment("bank", "shop", "100", transaction_id="late")])
-        eventually(lambda: watcher.get("/transactions/late").status_code == 200)
+        eventually(lambda: watcher.get("/transactions/late?consistency=local").status_code == 200)
         cluster.processes[slow].send_signal(signal.SIGSTOP)
         boundary = f"{time.time() + 0.1:.6f}"
         before, after = (
@@ -111,17 +111,11 @@ def test_a_new_zone_ends_the_cursors_of_movements_from_before_it(start):
 
 
 @pytest.mark.parametrize(
-    ("level", "moment", "status", "words"),
-    [
-        (9, "/v1/periods/close", 1, "period_changed"),
-        (6, "/v1/trial-balance", 1, "changed meanwhile"),
-        (6, "/v1/periods/close", 0, "changed just before the closing"),
-    ],
+    ("moment", "words"),
+    [("/v1/periods/close", "period_changed"), ("/v1/trial-balance", "changed meanwhile")],
 )
-def test_a_closing_locks_the_figures_shown_or_says_so(
-    start, tmp_path, level, moment, status, words
-):
-    cluster = start(1) if level == 9 else released_node(start, tmp_path)
+def test_a_closing_locks_the_figures_shown_or_says_so(start, moment, words):
+    cluster = start(1)
     http = cluster.http()
     periods = read(http, "/v1/periods")
     day = str(
@@ -150,11 +144,10 @@ def test_a_closing_locks_the_figures_shown_or_says_so(
         done = subprocess.run(
             command, input="yes\n", text=True, capture_output=True, env=ENVIRONMENT, check=False
         )
-        assert done.returncode == status and words in done.stderr, done.stderr
-        for _ in range(2 * status):
+        assert done.returncode == 1 and words in done.stderr, done.stderr
+        for _ in range(2):
             run(*command, "--id=again", input="yes\n")
     assert read(http, "/v1/periods")["closed_through"] == day
-    assert read(http, "/v1/members")["feature_level"] == level
     cluster.back_up()
     said = run(f"{BIN}/syncpay-audit", "skew", cluster.directory / "backup", "--effects=hlc")
     assert "hlc time, none of" in said
@@ -231,7 +224,7 @@ def test_an_export_names_its_zone_and_warns_of_broken_assertions(start, tmp_path
     assert not export("6", "--since=4.manifest", value_date="2024-05-20")[0]
 
 
-def test_searches_by_value_date_and_by_member_also_cover_a_converted_index(start, tmp_path):
+def test_searches_by_value_date_and_by_member_also_cover_old_events(start, tmp_path):
     cluster, rng = released_node(start, tmp_path), random.Random(4)
     http = cluster.http()
     days = [
@@ -285,7 +278,7 @@ def test_searches_by_value_date_and_by_member_also_cover_a_converted_index(start
         assert [one["transaction_id"] for one in every[:40] if one["transaction_id"] in said] == ids
     for wrong in "includes=refnud", "value_date_from=2024-02-01&value_date_through=2024-01-31":
         assert http.get(f"/v1/operations?{wrong}").status_code == 400
-    assert "it is rebuilt" not in cluster.said()
+    assert "corrupted" not in cluster.said()
 
 
 def test_a_command_waits_for_the_index(start):

@@ -12,7 +12,18 @@ from pathlib import Path
 import httpx
 import pytest
 import syncpay as s
-from conftest import BIN, ROOT, Cluster, certificate, eventually, group, operate, payment, run
+from conftest import (
+    BIN,
+    ROOT,
+    Cluster,
+    certificate,
+    eventually,
+    group,
+    named,
+    operate,
+    payment,
+    run,
+)
 from node_process import reserve_port
 from slow_flush import SlowDisks
 
@@ -68,7 +79,7 @@ def test_a_leader_whose_disk_hangs_gives_up_its_role_and_recovers(cluster):
     eventually(lambda: leader(cluster) != hung)
     assert cluster.metric(r'stalled\{part="disk"}', hung) == 1
     assert "the disk of this node has stalled" in cluster.said(hung)
-    refusal = cluster.http(hung).post("/v1/payments", json=payment("bank", "shop"))
+    refusal = cluster.http(hung).post("/v1/payments", json=named(payment("bank", "shop")))
     assert (refusal.status_code, refusal.json()["code"]) == (503, "disk_stalled")
     own = [one for one in findings(cluster) if one["node"] == f"node{hung + 1}"]
     assert {one["check"] for one in own} >= {"members", "flushes", "log"}

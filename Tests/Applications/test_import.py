@@ -3,8 +3,6 @@
 import collections
 import datetime
 import json
-import os
-import pty
 import random
 import re
 import shlex
@@ -66,7 +64,8 @@ def test_every_problem_is_listed_and_nothing_is_sent(start, tmp_path):
         opened("full", ceiling="5"), opened("iced"),
         {"type": "change_account", "account": "iced", "currency": "EUR", "state": "frozen"},
         payment("bank", "shop", "9", currency="EUR", transaction_id="other"),
-        payment("shop", "bank", "99", currency="EUR", transaction_id="used"),
+        payment("shop", "bank", "99", currency="EUR", transaction_id="used")
+        | {"value_date": "2022-01-01"},
         {"type": "hold", "sender": "shop", "receiver": "bank", "amount": "8", "currency": "EUR"},
     ])  # fmt: skip
     cli(cluster, "period", "close", "--through=2020-12-31", "--yes")
@@ -74,7 +73,8 @@ def test_every_problem_is_listed_and_nothing_is_sent(start, tmp_path):
         tmp_path, "a,bank,new,1,EUR,2022-01-01", "b,shop,bank,2,EUR,2022-01-01",
         "c,bank,full,6,EUR,2022-01-01", "d,bank,iced,1,EUR,2022-01-01",
         "e,bank,shop,1,EUR,2020-12-31", "other,bank,shop,9,EUR,2022-01-01",
-        "used,shop,bank,99,EUR,", "f,bank,shop,1,MILES,2022-01-01", "g,bank,shop,0,EUR,2022-01-01",
+        "used,shop,bank,99,EUR,2022-01-01", "f,bank,shop,1,MILES,2022-01-01",
+        "g,bank,shop,0,EUR,2022-01-01",
     )  # fmt: skip
     before = logged(cluster)
     found = findings(report(cluster, "import", path, status=1))
@@ -96,7 +96,8 @@ def test_limits_count_the_earlier_rows_once_however_far_away(start, tmp_path):
     path = history(tmp_path, *rows, "over,shop,bank,0.01,EUR,2022-01-02")
     expected = {("insufficient_funds", "shop"): [2504]}
     assert findings(report(cluster, "import", path, "--dry-run", status=1)) == expected
-    assert findings(report(cluster, "pay", "--file", path, "--dry-run")) == expected
+    words = "pay", "--file", path, "--dry-run", "--column=value_date=date"
+    assert findings(report(cluster, *words)) == expected
     assert report(cluster, "import", history(tmp_path, *rows))["made"] == 2501
     assert balance(cluster, "shop") == "0.00"
 
@@ -168,6 +169,7 @@ def test_imported_history_is_pointed_out_wherever_timestamps_hide_it(start, tmp_
         ("2021-01-01", "2022-01-01", False),
     ):
         words = "--account=ada", "--currency=EUR", f"--from={start_day}", f"--to={end}"
+        words += ("--dates=time",)
         page = cli(cluster, "statement", *words)
         assert ("--dates value" in page) == is_noted
         assert page in run(
@@ -234,15 +236,17 @@ def test_a_rejection_stops_the_import_and_its_rows_need_new_ids(start, tmp_path)
     assert (balance(cluster, "shop"), balance(cluster, "late")) == ("19999.00", "1.00")
 
 
-def test_a_history_that_uses_up_a_spending_limit_gets_a_warning(start, tmp_path):
+def test_a_history_that_uses_up_a_spending_limit_needs_an_option(start, tmp_path):
     cluster = strict(start)
     limit = {"amount": "500.00", "per": "month"}
     operate(cluster.http(), [opened("ann", spending_limit=limit)])
     rows = ["in,bank,ann,900,EUR,2022-01-03", "out,ann,shop,100,EUR,2022-01-04"]
     assert "spending" not in cli(cluster, "import", history(tmp_path, rows[0]))
     path = history(tmp_path, *rows, "more,ann,shop,20,EUR,2022-02-04")
-    assert "They use up 120.00 EUR of ann." in cli(cluster, "import", path, "--dry-run")
-    assert report(cluster, "import", path)["ledger"]["spending"][0]["amount"] == "120.00"
+    assert "They use up 120.00 EUR of ann." in cli(cluster, "import", path, status=1)
+    assert balance(cluster, "ann") == "900.00"
+    found = report(cluster, "import", path, "--use-spending-limits")
+    assert (found["ledger"]["spending"][0]["amount"], found["made"]) == ("120.00", 2)
     assert "spending" not in cli(cluster, "import", path)
 
 
@@ -264,46 +268,54 @@ def test_the_guide_takes_a_wrong_import_back(start, tmp_path):
         assert Decimal(found["balance"]) == left
 
 
-def answered(cluster, answer, *words):
-    """The exit status and the output of an import at a terminal, where `answer` is typed."""
-    ours, theirs = pty.openpty()
-    os.write(ours, answer)
-    command = [f"{BIN}/syncpay", "import", *words, "--node", cluster.urls[0]]
-    streams = dict.fromkeys(("stdin", "stdout", "stderr"), theirs)
-    status = subprocess.run(command, env=ENVIRONMENT, timeout=60, check=False, **streams).returncode
-    said = os.read(ours, 1 << 16).decode()
-    os.close(ours)
-    os.close(theirs)
-    return status, said
-
-
-def test_a_terminal_is_asked_about_unread_columns_and_a_script_is_not(start, tmp_path):
-    cluster, header = start(1), HEADER.replace("\n", ",tila\n")
-    path = history(tmp_path, "a,bank,shop,1,EUR,2022-01-03,luonnos", header=header)
-    for answer in b"no\n", b"\n", b"\x04":
-        status, said = answered(cluster, answer, path)
-        assert status == 1 and "'tila': 'luonnos'" in said and "--ignore-column 'tila'" in said
-    status, said = answered(cluster, b"", path, "--dry-run")
-    assert status == 0 and "'luonnos'" in said and not logged(cluster)
-    assert answered(cluster, b"yes\n", path)[0] == 0 and balance(cluster, "shop") == "1.00"
-    for option in "--yes", "--ignore-column=tila":
-        assert answered(cluster, b"", path, option)[0] == 0
-    assert "Booked before: 1" in cli(cluster, "import", path)
-
-
 @pytest.mark.parametrize("command", [["import"], ["pay", "--file"]], ids=["import", "pay"])
-def test_the_option_in_a_refusal_books_just_the_posted_rows(start, tmp_path, command):
+def test_unread_columns_are_named_once_and_a_layout_serves_the_next_file(start, tmp_path, command):
+    cluster, layout = start(1), tmp_path / "layout"
+    header = "transaction_id,sender,receiver,amount,currency,tila,It's me\n"
+    rows = "a,bank,shop,1,EUR,luonnos,x", "b,bank,shop,20,EUR,valmis,y"
+    path = history(tmp_path, *rows, header=header)
+    said = cli(cluster, *command, path, status=64)
+    assert "'tila': 'luonnos', 'valmis'" in said and not logged(cluster)
+    pasted = shlex.split(said.splitlines()[-1])
+    assert pasted == ["--ignore-column", "tila", "--ignore-column", "It's me"]
+    words = "--only=tila=valmis", *pasted[2:], "--expect-count=1", "--write-layout", layout
+    assert report(cluster, *command, path, *words)["left_out"] == 1
+    history(tmp_path, "c,bank,shop,300,EUR,valmis,z", "d,bank,shop,4000,EUR,uusi,z", header=header)
+    cli(cluster, *command, path, "--layout", layout)
+    assert balance(cluster, "shop") == "320.00"
+    history(tmp_path, "e,bank,shop,1,EUR,valmis,z,K", header=header.replace("\n", ",D/K\n"))
+    assert "'D/K': 'K'" in cli(cluster, *command, path, "--layout", layout, status=64)
+
+
+def test_a_file_that_was_paid_with_generated_ids_is_not_imported_with_others(start, tmp_path):
     cluster = start(1)
-    rows = "bank,shop,1,EUR,draft", "bank,shop,20,EUR,posted", "bank,shop,300,EUR,cancel"
-    path = history(tmp_path, *rows, header="sender,receiver,amount,currency,parent_state\n")
-    said = cli(cluster, *command, path, "--ids=old", status=64)
-    pasted = shlex.split(re.search("--only '.*?'", said)[0])
-    assert (
-        report(cluster, *command, path, "--ids=old", *pasted, "--expect-count=1")["left_out"] == 2
+    path = history(tmp_path, "bank,shop,1,EUR", header="sender,receiver,amount,currency\n")
+    cli(cluster, "pay", "--file", path, "--ids=rent")
+    assert "with-ids exists" in cli(cluster, "import", path, "--ids=rent", status=64)
+
+
+def test_a_general_ledger_with_words_and_cents_is_imported(start, tmp_path):
+    cluster, layout = start(1), tmp_path / "layout"
+    lines = "2,bank,250,S,2022-01-04", "1,debtor,1000,S,2022-01-03", "2,debtor,250,H,2022-01-04"
+    path = history(
+        tmp_path, *lines, "1,sales,1000,H,2022-01-03", header="Nr,account,amount,S/H,date\n"
     )
-    assert [(one["transaction_id"], one["amount"]) for one in logged(cluster)] == [
-        ("old-2" if command == ["import"] else "old-3", "20.00")
-    ]
+    words = "--journal", "--column=transaction_id=Nr", "--currency=EUR", "--minor-units"
+    cli(
+        cluster,
+        "import",
+        path,
+        *words,
+        "--word=debit=S",
+        "--word=credit=H",
+        "--write-layout",
+        layout,
+    )
+    assert [balance(cluster, name) for name in ("bank", "debtor")] == ["-2.50", "-7.50"]
+    assert [one["transaction_id"] for one in logged(cluster)] == ["2", "1"]
+    assert report(cluster, "import", path, "--layout", layout)["made_before"] == 2
+    said = cli(cluster, "pay", "--file", path, "--layout", layout, status=64)
+    assert "only 'syncpay import' reads journals" in said
 
 
 def seeded_history(count, seed):
@@ -414,5 +426,5 @@ def test_the_exports_of_the_guide_are_imported(start, database, tmp_path, source
     run("bash", "-ec", re.findall("```sh\n(.*?)```", page, re.DOTALL)[0], cwd=tmp_path,
         env=ENVIRONMENT | {"OLD": database.url})  # fmt: skip
     words = tmp_path / "history.csv", "--balances", tmp_path / "balances.csv"
-    found = report(start(1), "import", *words, "--ids=old" if source else "--yes")
+    found = report(start(1), "import", *words, *["--ids=old"] * source)
     assert found["made"] == 1500 and found["balances"]["stated"] >= 350

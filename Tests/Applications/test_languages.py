@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 import syncpay as s
 from conftest import BIN, ENVIRONMENT, ROOT, eventually, run
-from syncpay.classifier import UNMARKED_CODES
 from syncpay.testing import fresh_ledger
 
 
@@ -36,14 +35,6 @@ def test_the_examples_of_the_go_client(start):
     variables = ENVIRONMENT | {"EXAMPLE_NODE": start(1).urls[0]}
     output = run("go", "test", "-v", "-count=1", "-vet=off", cwd=ROOT / "tools/go", env=variables)
     assert output.count("--- PASS") == 4
-
-
-def test_all_clients_know_the_same_errors_of_earlier_nodes():
-    for path in "go/classifier.go", "typescript/src/classifier.ts":
-        listed = re.search("`(.*?)`", (ROOT / "tools" / path).read_text(), re.DOTALL)[1]
-        assert set(listed.split()) == UNMARKED_CODES
-    swift = (ROOT / "Sources/Client/SyncpayClient/Transport/OutcomeClassifier.swift").read_text()
-    assert set(re.findall(r'"(\w+)",', swift)) >= UNMARKED_CODES
 
 
 def test_the_test_ledger_can_demand_keys(monkeypatch):

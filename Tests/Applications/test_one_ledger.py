@@ -97,13 +97,20 @@ def test_the_doctor_asks_for_the_setting_with_which_empty_nodes_found_nothing(st
     assert stays_empty(cluster, 0, 1, 2)
 
 
-def test_a_majority_starts_a_new_cluster_and_the_doctor_finds_a_second_ledger(start):
+def test_an_empty_majority_founds_nothing_and_the_doctor_finds_a_second_ledger(start):
     cluster = start()
     cluster.pay("once")
     cluster.kill(0)
     wipe(cluster, 1, 2)
     for n in 1, 2:
         cluster.start(n)
+    assert stays_empty(cluster, 1, 2)
+    assert "it waits for node1" in cluster.ask("/readyz", 1).json()["error"]
+    cluster.settings = [f"node.data_directory={cluster.directory}/other"]
+    cluster.start(0)
+    eventually(lambda: cluster.ask("/readyz") and cluster.ask("/readyz").is_success)
+    cluster.kill(0)
+    cluster.settings = []
     eventually(lambda: cluster.ask("/readyz", 1) and cluster.ask("/readyz", 1).is_success)
     cluster.start(0)
     eventually(lambda: cluster.ask("/metrics") and "ledger_info{" in cluster.ask("/metrics").text)

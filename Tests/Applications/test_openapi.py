@@ -80,13 +80,13 @@ def test_a_generated_client_runs_the_story_of_the_wallet(start, tmp_path, monkey
     assert [entry.amount for entry in entries] == ["100.00", "-40.00"]
     assert call("get_totals", prefix="wallets/").totals[0].balance == "60.00"
     assert change("frozen") == change("open") == "applied"
-    assert pay(ann, "bank", "all", balancing="sender").amount == "60.00"
+    assert pay(ann, "bank", "all", balancing="sender", transaction_id="sweep").amount == "60.00"
     assert change("closed") == "applied"
     assert [one.state for one in call("list_accounts").accounts] == ["open", "open", "closed"]
     call("define_currency", body=m.DefineCurrencyRequest(currency="PTS", decimals=0))
     open_account("rewards", "PTS", floor="unlimited")
     open_account(ann, "PTS")
-    pay("rewards", ann, 40, "PTS")
+    pay("rewards", ann, 40, "PTS", transaction_id="points")
     assert call("get_account", ann, currency="PTS").balance == "40"
     assert call("get_account", "nobody").code == "unknown_account"
     assert len(call("list_events").events) == 13

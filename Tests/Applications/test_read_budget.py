@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.error import HTTPError
 
-from conftest import eventually, group, operate, payment
+from conftest import eventually, group, named, operate, payment
 from test_final_figures import read
 
-STATEMENT = "/v1/accounts/shop/statement?from=2020-01-01&to=2090-01-01"
+STATEMENT = "/v1/accounts/shop/statement?from=2020-01-01&to=2090-01-01&dates=time"
 
 
 def filled(start):
@@ -26,9 +26,8 @@ def filled(start):
             payment("a", "b", type="hold", transaction_id="h"),
         ],
     )
-    http.post(
-        "/v1/payments", json=[payment("bank", "shop", reference="invoice " * 20 + "1")] * 6000
-    ).raise_for_status()
+    rows = [named(payment("bank", "shop", reference="invoice " * 20 + "1")) for _ in range(6000)]
+    http.post("/v1/payments", json=rows).raise_for_status()
     read(http, "/v1/periods")
     return cluster
 
@@ -52,7 +51,7 @@ def test_every_route_at_once_under_caps_on_memory_and_descriptors(start):
         f"{path.format(**values)}?{queries.get(path.split('/')[-1], '')}"
         for path, methods in http.get("/openapi.json").json()["paths"].items()
         if "get" in methods
-    ] + [STATEMENT + "&dates=value", *["/v1/trial-balance"] * 15]
+    ] + [STATEMENT.replace("=time", "=value"), *["/v1/trial-balance"] * 15]
     snapshot = eventually(lambda: re.search(r"\d+\.snapshot", http.get("/v1/state").text))[0]
     targets = [one.replace(f"state/{values['name']}", f"state/{snapshot}") for one in targets] * 6
     data = int(re.search(r"VmData:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) << 10

@@ -103,6 +103,12 @@ def test_items_in_transit_are_found_in_the_next_statement(start, tmp_path):
         assert len(late & ids(items(report, "matched"))) > len(late) / 2
 
 
+def ruled(tmp_path, *rows):
+    """The option for a file with these rules."""
+    (tmp_path / "rules").write_text("text,direction,amount_max,account\n" + "\n".join(rows))
+    return f"--rules={tmp_path}/rules"
+
+
 def test_a_proposal_is_booked_once_whatever_is_repeated(start, tmp_path):
     cluster, proposal = start(1), tmp_path / "fees.csv"
     days = [bank.FIRST.replace(day=day) for day in (3, 12, 12, 25)]
@@ -113,7 +119,7 @@ def test_a_proposal_is_booked_once_whatever_is_repeated(start, tmp_path):
     (tmp_path / "b").write_text(bank.csv(entries[1:], 650))
 
     def propose(*files):
-        words = "--propose", proposal, "--signs=amount"
+        words = "--propose", proposal, "--signs=amount", ruled(tmp_path, "fee,out,5")
         report = reconcile(cluster, *(tmp_path / name for name in files), *words)
         return report, [row["value_date"] for row in csv.DictReader(proposal.open())]
 
@@ -252,8 +258,11 @@ def test_a_layout_is_written_once_and_reads_the_next_file(start, tmp_path):
     cli(cluster, *words, "--word=debit=Sent")
     layout.write_text(layout.read_text(), encoding="utf-16", newline="\r\n")
     file.write_text("Day;Sum;Way;Balance\n03/11/2025;1.000;Sent;-991\nTotal;1.000;;\n")
-    report = reconcile(cluster, file, "--layout", layout, "--propose", tmp_path / "fees")
-    assert (report["left_out"]["total"], report["withheld"]) == (1, [])
+    words = "--layout", layout, "--propose", tmp_path / "fees"
+    report = reconcile(cluster, file, *words)
+    [withheld] = report["withheld"]
+    assert (report["left_out"]["total"], withheld["why"]) == (1, "no rule fits it")
+    reconcile(cluster, file, *words, *withheld["option"].split())
     [row] = csv.DictReader((tmp_path / "fees").open())
     assert (row["receiver"], row["amount"], row["value_date"]) == ("bank", "1000.00", "2025-11-03")
 
@@ -278,9 +287,12 @@ def test_recorded_proposals_exports_and_rows_are_recognized(start, tmp_path):
     cluster, recorded = start(1), ROOT / "Tests/Applications/recorded"
     http = cluster.http()
     operate(http, json.loads((recorded / "operations.json").read_text()))
-    words = "--propose", tmp_path / "proposal.csv"
+    words = "--propose", tmp_path / "proposal.csv", "--signs=column"
+    for one in reconcile(cluster, recorded / "statement.csv", *words)["withheld"]:
+        words += tuple(one["option"].split())
     reconcile(cluster, recorded / "statement.csv", *words)
-    assert words[1].read_text() == (recorded / "proposal.csv").read_text()
+    new = [row[:-1] for row in csv.reader(words[1].open())]
+    assert new == list(csv.reader((recorded / "proposal.csv").open()))
     for name in "proposal.csv", "transfers.xml":
         cli(cluster, "pay", "--file", recorded / name)
     assert reconcile(cluster, recorded / "statement.csv", *words)["explained"]
@@ -297,9 +309,8 @@ def test_recorded_proposals_exports_and_rows_are_recognized(start, tmp_path):
 
 def proposed(cluster, tmp_path, rules, *words):
     """Reconciles the file `statement`, and returns the report and the proposed rows."""
-    (tmp_path / "rules").write_text("text,account\n" + rules)
     words += "--account=bank", "--as=json", "--signs=amount", tmp_path / "statement"
-    words += f"--propose={tmp_path}/new", f"--rules={tmp_path}/rules"
+    words += f"--propose={tmp_path}/new", ruled(tmp_path, rules)
     report = json.JSONDecoder().raw_decode(cli(cluster, "reconcile", *words, status=1))[0]
     return report, list(csv.DictReader((tmp_path / "new").open()))
 
@@ -311,15 +322,106 @@ def test_an_entry_that_the_ledger_has_months_away_is_withheld(start, tmp_path):
     rows = "-50,Fee", "-70,Fee", "-4,Fee"
     text = "Date,Amount,Text" + "".join(f"\n2025-07-09,{row}" for row in rows)
     (tmp_path / "statement").write_text(text)
-    report, [row] = proposed(cluster, tmp_path, "fee,costs/bank")
+    report, rows = proposed(cluster, tmp_path, "fee,out,99,costs/bank")
+    assert not rows and all("--opening-balance" in one["why"] for one in report["withheld"])
+    balances = "--opening-balance", "0", "--closing-balance", "-124"
+    report, [row] = proposed(cluster, tmp_path, "fee,out,99,costs/bank", *balances)
     assert [one["amount"] for one in report["withheld"]] == ["-50.00", "-70.00"]
     assert (row["sender"], row["amount"]) == ("costs/bank", "4.00")
-    (tmp_path / "statement").write_text("Date,Amount,Text,Balance\n2025-07-09,-4,Fee,-54")
-    report, rows = proposed(cluster, tmp_path, "")
-    [withheld] = report["withheld"]
-    assert not rows and "later of 2025-12-01 is not matched" in withheld["why"]
     assert sum("such as fees and interest" in note for note in report["notes"]) == 1
-    assert len(proposed(cluster, tmp_path, "", *withheld["option"].split())[1]) == 1
+    assert len(proposed(cluster, tmp_path, "", *report["withheld"][0]["option"].split())[1]) == 1
+
+
+def proposal(cluster, tmp_path, account, rule, rows, *words, **options):
+    """Reconciles some rows of a CSV file, and returns the path of the proposal."""
+    path = tmp_path / f"proposal{len(list(tmp_path.glob('proposal*')))}"
+    (tmp_path / "statement").write_text("Date,Text,Amount,Balance\n" + "\n".join(rows))
+    words += f"--account={account}", "--signs=amount", f"--propose={path}", ruled(tmp_path, rule)
+    cli(cluster, "reconcile", tmp_path / "statement", *words, status=1, **options)
+    assert len(path.read_text().splitlines()) > 1
+    return path
+
+
+def held(http, account):
+    return -Decimal(http.get(f"/v1/accounts/{account}?currency=EUR").json()["balance"])
+
+
+@pytest.mark.parametrize("command", [["import"], ["pay", "--file"]], ids=["import", "pay"])
+def test_a_transfer_between_own_accounts_is_booked_once(start, tmp_path, command):
+    cluster = start(1)
+    http = cluster.http()
+    operate(http, [mirrored(500_00, "2025-10-01", "capital", name) for name in ("main", "side")])
+    first = proposal(cluster, tmp_path, "main", "sweep,out,99,side", ["2025-11-10,Sweep,-50,450"])
+    second = proposal(cluster, tmp_path, "side", "sweep,in,99,main", ["2025-11-12,Sweep,50,550"])
+    joined = first.read_text() + second.read_text()
+    assert "one by one" in cli(cluster, *command, "-", input=joined, status=64)
+    for _ in range(2):
+        cli(cluster, *command, first)
+        assert "out of date" in cli(cluster, *command, second, status=1)
+    assert "out of date" in cli(cluster, *command, "-", input=second.read_text(), status=1)
+    assert held(http, "side") == 550
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["in order", "reversed"])
+@pytest.mark.parametrize("is_moved", [False, True], ids=["two fees", "one that moves"])
+def test_proposals_of_one_account_that_are_paid_late_book_each_fee_once(
+    start, tmp_path, order, is_moved
+):
+    cluster = start(1)
+    operate(cluster.http(), [mirrored(500_00, "2025-10-01", "capital")])
+    early, late = "2025-10-31,Fee,-12,488", f"2025-11-03,Fee,-12,{488 if is_moved else 476}"
+    downloads = [early], [late] if is_moved else [early, late]
+    paths = [proposal(cluster, tmp_path, "bank", "fee,out,25", rows) for rows in downloads][::order]
+    cli(cluster, "pay", "--file", paths[0])
+    cli(cluster, "pay", "--file", paths[1], status=int(is_moved))
+    assert held(cluster.http(), "bank") == (488 if is_moved else 476)
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["in order", "reversed"])
+@pytest.mark.parametrize(
+    "later", ["2025-11-10,Fees,-7,493", "2025-11-19,Fee,-5,493"], ids=["joined", "moved far"]
+)
+def test_a_fee_that_the_bank_changes_between_two_proposals_is_booked_once(
+    start, tmp_path, order, later
+):
+    cluster = start(1)
+    operate(cluster.http(), [mirrored(500_00, "2025-10-01", "capital")])
+    rows = ["2025-11-10,Fee,-2,498", "2025-11-10,Fee,-5,493"]
+    changed = [later] if "Fees" in later else [rows[0], later]
+    paths = [
+        proposal(cluster, tmp_path, "bank", "fee,out,25,fees", rows),
+        proposal(cluster, tmp_path, "bank", "fee,out,25,fees\nfees,out,25,costs", changed),
+    ][::order]
+    cli(cluster, "pay", "--file", paths[0])
+    assert "out of date" in cli(cluster, "pay", "--file", paths[1], status=1)
+    assert held(cluster.http(), "bank") == 493
+
+
+def test_a_proposal_is_not_paid_without_the_right_to_check_it(guarded, tmp_path):
+    node = guarded()
+    http = node.client("office", "pay", "read:balance")
+    node.client("payer", "pay")
+    office, payer = (ENVIRONMENT | {"SYNCPAY_API_KEY": key} for key in node.keys.values())
+    # An equal payment that the proposal has seen does not make it out of date.
+    operate(http, [mirrored(-100, "2025-11-09", "suspense", reference="Fee A17")])
+    rows = "2025-11-09,Fee A17,-1,-1", "2025-11-10,Fee,-1,-2"
+    path = proposal(node.cluster, tmp_path, "bank", "fee,out,25", rows, env=office)
+    assert "read:balance" in cli(node.cluster, "pay", "--file", path, env=payer, status=1)
+    assert held(http, "bank") == -1
+    cli(node.cluster, "pay", "--file", path, env=office)
+    assert held(http, "bank") == -2
+
+
+def test_a_file_with_several_accounts_needs_the_bank_account(start, tmp_path):
+    cluster = start(1)
+    operate(cluster.http(), [mirrored(100, "2025-10-01", "capital", "bank/NL01")])
+    rows = "NL01,2025-11-03,Fee,-3,-2\nNL02,2025-11-03,Fee,-2,5\n"
+    (tmp_path / "statement").write_text("Account,Date,Text,Amount,Balance\n" + rows)
+    words = tmp_path / "statement", "--signs=amount", f"--propose={tmp_path}/new"
+    words += (ruled(tmp_path, "fee,out,5"),)
+    [withheld] = reconcile(cluster, *words, account="bank/NL01")["withheld"]
+    assert "--bank-account" in withheld["why"]
+    assert not reconcile(cluster, *words, "--bank-account=NL01", account="bank/NL01")["withheld"]
 
 
 def test_a_held_withdrawal_is_not_proposed_and_matches_by_its_annotation(start, tmp_path):
@@ -333,8 +435,8 @@ def test_a_held_withdrawal_is_not_proposed_and_matches_by_its_annotation(start, 
     operate(http, holds)
     rows = f"{today},-75,Transfer B-5521,-75\n{today},-75,Transfer B-5522,-150\n{today},-1,Fee,-151"
     (tmp_path / "statement").write_text("Date,Amount,Text,Balance\n" + rows)
-    report, rows = proposed(cluster, tmp_path, "transfer")
-    assert not rows and all("hold" in one["why"] for one in report["withheld"])
+    report, rows = proposed(cluster, tmp_path, "transfer,out,99")
+    assert not rows and ["hold" in one["why"] for one in report["withheld"]] == [True, True, False]
     operate(http, [
         {"type": "annotate", "operation": "ann", "metadata": {"bank_reference": "B-5522"}},
         {"type": "capture", "hold": "ann", "transaction_id": "first"},
@@ -342,7 +444,7 @@ def test_a_held_withdrawal_is_not_proposed_and_matches_by_its_annotation(start, 
         {"type": "annotate", "operation": "second", "metadata": {"trace": "B-0000"}},
         {"type": "annotate", "operation": "second", "metadata": {"trace": "B-5521"}},
     ])  # fmt: skip
-    report, [row] = proposed(cluster, tmp_path, "")
+    report, [row] = proposed(cluster, tmp_path, "fee,out,5")
     matches = [(one["ledger"][0]["id"], one["why"]) for one in items(report, "matched")]
     assert matches == [("second", "annotation"), ("first", "annotation")]
     assert row["amount"] == "1.00"

@@ -4,7 +4,7 @@ import json
 import tarfile
 
 import pytest
-from conftest import BIN, ROOT, eventually, run
+from conftest import ROOT, eventually
 from servers import postgres, webhook
 
 
@@ -89,8 +89,6 @@ def test_events_of_the_release_keep_their_ids(start, relay, tmp_path):
     cluster = start(1, "cluster.name=operations", directory=tmp_path)
     node = f"--node={cluster.urls[0]}"
     after = cluster.http().get("/v1/events?after=end").json()["next"] - 200
-    cluster.pay("before")
-    run(f"{BIN}/syncpay", "cluster", "finalize", node)
     cluster.pay("after")
     with webhook() as hook:
         relay.once(node, "--to", hook.url, f"--after={after}")
@@ -188,12 +186,12 @@ def test_missing_rights_stop_a_relay_before_it_passes_an_event(guarded, relay):
 def test_a_stream_follows_wider_rights_at_once_and_ends_at_narrower_ones(guarded):
     node = guarded()
     node.client("bank", "pay")
-    http = node.client("reader", "read:events=a")
+    http = node.client("reader", "read:events=ann")
     with http.stream("GET", "/v1/events", headers={"Accept": "text/event-stream"}) as answer:
         lines = (line for line in answer.iter_lines() if '"code"' in line)
-        node.admin("access", "set", "reader", "read:events=a", "read:events=s")
+        node.admin("access", "set", "reader", "read:events=ann", "read:events=shop")
         node.cluster.pay("new", key=node.keys["bank"])
         node.cluster.pay("old", receiver="ann", key=node.keys["bank"])
         assert '"transaction_id":"new"' in next(lines) and '"transaction_id":"old"' in next(lines)
-        node.admin("access", "set", "reader", "read:events=a")
+        node.admin("access", "set", "reader", "read:events=ann")
         assert "rights_changed" in next(lines)

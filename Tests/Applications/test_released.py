@@ -1,4 +1,4 @@
-"""What a release offered or stored stays: see data/released."""
+"""What any release stored opens, and what the last one offered stays: see data/released."""
 
 import datetime
 import importlib
@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 import pytest
 from conftest import BIN, ROOT, run
+from gone_names import unmentioned
 from stores import Bucket
 
 RELEASED = ROOT / "data/released"
@@ -37,7 +38,7 @@ def python_names():
         value = getattr(package, name)
         yield name
         if not inspect.isclass(value):
-            yield from signature(name, value)
+            yield from signature(name, value) if callable(value) else ()
             continue
         yield from (f"{name} is a {base.__name__}" for base in value.__mro__[1:])
         yield from (f"{name}.{field}" for field in getattr(value, "__annotations__", {}))
@@ -72,12 +73,17 @@ def test_the_public_names_of_a_client_stay(language):
     offered = set(client_names(language))
     if path := os.environ.get("SYNCPAY_WRITE_RELEASE"):
         Path(f"{path}.{language}-api").write_text("".join(f"{line}\n" for line in sorted(offered)))
-    files = list(RELEASED.glob(f"*.{language}-api"))
-    assert files
-    for file in files:
-        old = set(file.read_text().splitlines())
-        assert any("Client" in line for line in old)
-        assert not broken_names(old, offered), file.name
+    [file] = RELEASED.glob(f"*.{language}-api")
+    old = set(file.read_text().splitlines())
+    assert any("Client" in line for line in old)
+    assert not unmentioned(broken_names(old, offered))
+
+
+def test_a_lost_name_needs_a_mention_with_its_owner():
+    gone = ["flag syncpay pay --fast", "flag syncpay hold --fast", "Old: struct Old", "Old.id is x"]
+    gone += ["Op.void(_:member:): static func void()", "setting time.fast", "metric syncpay_slow"]
+    page = "`syncpay pay` has no `--fast`.\n`Old` is gone, and syncpay_slow.\n`hold`, `Op.void`"
+    assert unmentioned(gone, page) == [gone[1], gone[6], gone[5]]
 
 
 def test_a_lost_name_and_a_new_required_argument_are_found():
@@ -104,14 +110,6 @@ def described(value, path=""):
         yield path, value
 
 
-# Patterns of a release, and later ones that match all that they do.
-WIDER = {
-    "^[A-Z]{3}$": "^[A-Z][A-Z0-9_]{1,14}$",
-    r"^[0-9]{1,19}(\.[0-9]{1,4})?$": r"^[0-9]{1,31}(\.[0-9]{1,18})?$",
-    r"^-?[0-9]{1,19}(\.[0-9]{1,4})?$": r"^-?[0-9]{1,31}(\.[0-9]{1,18})?$",
-}
-
-
 def breaks(old, new):
     """What a client of the document `old` cannot rely on in `new`."""
     before, after = set(described(old)), set(described(new))
@@ -122,14 +120,6 @@ def breaks(old, new):
         is_wider = limit in ("max", "min") and all(
             other > value if limit == "max" else other < value for other in later
         )
-        if path.endswith("/pattern"):
-            is_wider = later == [WIDER.get(value)] or value in [
-                other.replace("|annotate", "").replace(new_types, "")
-                for other in later
-                for new_types in ("", "|adjust_hold", "|close_period|adjust_hold")
-            ]
-        elif path.endswith("/exclusiveMinimum"):
-            is_wider = (path.replace("exclusiveMinimum", "minimum"), value) in after
         if not is_wider:
             found.add(f"{path} was {value}")
     requests, waiting = set(), [v for p, v in before if "/requestBody/" in p and p.endswith("$ref")]
@@ -146,17 +136,20 @@ def breaks(old, new):
     return found
 
 
-@pytest.mark.parametrize(
-    "file", sorted(RELEASED.glob("*-openapi.json")), ids=lambda file: file.name
-)
-def test_the_openapi_document_only_grows(file, start):
+def test_the_openapi_document_loses_nothing_that_upgrading_does_not_mention(start):
+    [file] = RELEASED.glob("*-openapi.json")
     old, new = json.loads(file.read_text()), start(1).http().get("/openapi.json").json()
-    assert not breaks(old, new)
+    found = breaks(old, new)
+    # Upgrading names a schema and its field, or a route and its parameter.
+    keywords = r"/(properties|parameters|schema|items|type|pattern|enum|required|m(ax|in)\w+)\b"
+    names = [re.sub(keywords, "", re.sub(" is new: |/required was ", "/", one)) for one in found]
+    names = [re.sub(r"/(get|post|patch)\b|(?<=\w)(Request|Item|Member)\b", "", n) for n in names]
+    assert not unmentioned(re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name).lower() for name in names)
     schemas = new["components"]["schemas"]
     del schemas["Entry"]["properties"]["member"]
     schemas["HoldRequest"]["required"].append("reference")
     schemas["GroupRequest"]["properties"]["operations"]["maxItems"] = 63
-    assert len(breaks(old, new)) == 3
+    assert len(breaks(old, new) - found) == 3
 
 
 def is_past(moment):
@@ -195,7 +188,7 @@ def unpack_operations(commit, directory):
         archive.extractall(directory)
 
 
-@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c"])
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c", "b36240ce"])
 @pytest.mark.parametrize(
     "removed", [[], pytest.param(["snapshots", "ids", "results", "index"], marks=pytest.mark.slow)]
 )
@@ -223,6 +216,8 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
     expected["answers"].get("/v1/periods", {}).pop("today", None)  # The day of the recording.
     for path, old in expected["answers"].items():
         assert keeps(old, read(http, path)), path
+    said = (tmp_path / "node0.log").read_text()
+    assert "corrupted" not in said and (commit != "b36240ce" or "is rebuilt" not in said)
     answers = http.post("/v1/operations", json=expected["sent"]).json()
     for sent, answer in zip(expected["sent"], answers, strict=True):
         old = expected["answers"][f"/v1/operations/{sent['transaction_id']}"]
@@ -231,7 +226,7 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
         )
 
 
-@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c"])
+@pytest.mark.parametrize("commit", ["484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c", "b36240ce"])
 def test_the_snapshot_of_a_release_serves_as_a_saved_state(commit, start, tmp_path):
     unpack_operations(commit, tmp_path)
     (tmp_path / "n1").rename(tmp_path / "node0")
@@ -247,7 +242,7 @@ def test_the_snapshot_of_a_release_serves_as_a_saved_state(commit, start, tmp_pa
         assert "equals a replay" in command("syncpay-audit", "verify", directory)
 
 
-@pytest.mark.parametrize("commit", ["9c4771c7", "ca59430c"])
+@pytest.mark.parametrize("commit", ["9c4771c7", "ca59430c", "b36240ce"])
 def test_the_saved_state_of_a_release_restores(commit, tmp_path):
     unpack_operations(commit, tmp_path)
     words = "restore", "backup", "--data=restored", "--number=1", "--policy=trusted.txt"
@@ -256,7 +251,7 @@ def test_the_saved_state_of_a_release_restores(commit, tmp_path):
     assert "equals a replay" in run(f"{BIN}/syncpay-audit", *words, cwd=tmp_path)
 
 
-@pytest.mark.parametrize("commit", ["d4bd6a75", "9c4771c7", "ca59430c"])
+@pytest.mark.parametrize("commit", ["d4bd6a75", "9c4771c7", "ca59430c", "b36240ce"])
 def test_the_bucket_of_a_release_verifies_and_restores(commit, store, tmp_path):
     unpack_operations(commit, tmp_path)
     bucket, objects = Bucket(store, prefix="ledger"), tmp_path / "bucket"

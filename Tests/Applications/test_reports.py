@@ -32,6 +32,9 @@ COLUMNS += "hold", "payment"
 def random_operations(rng):
     originals = {"hold": [{"hold": "2"}], "payment": [{"payment": "1"}]}
 
+    def part():
+        return rng.choice([{"amount": "1"}, {"amount": "99"}, {}])
+
     def member(id, place):
         name, other = rng.sample(NAMES, 2)
         amount, position = str(rng.randint(1, 40)), {} if place is None else {"member": place}
@@ -41,12 +44,12 @@ def random_operations(rng):
             payment(name, other, "all", balancing="sender"),
             payment(name, other, amount, type="hold", timeout_seconds=1),
             payment(name, other, amount, type="hold", balancing="sender", reference="h"),
-            {"type": "capture", "amount": rng.choice(["1", "99", None]), "final": False, **hold},
+            {"type": "capture", **part(), "final": False, **hold},
             {"type": "void", **hold},
             {"type": "adjust_hold", "amount": amount, **hold},
             {"type": "adjust_hold", "timeout_seconds": 1, **hold},
             {"type": "capture", "amount": amount, "force": True, **hold},
-            {"type": "refund", "amount": rng.choice(["1", "99", None]), **paid},
+            {"type": "refund", **part(), **paid},
             {"type": "change_account", "account": name, "floor": f"-{amount}0"},
             *[{"type": "check", "account": name, "balance_min": "-999"}] * bool(position),
         ])  # fmt: skip

@@ -1,12 +1,10 @@
 """A retry gets its first outcome, and equal payments without ids can count as retries."""
 
-import signal
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from conftest import BIN, eventually, group, operate, payment, run
-from test_released import unpack_operations
 
 
 def set_rule(cluster, name, value):
@@ -136,7 +134,7 @@ def test_only_single_payments_of_one_principal_without_ids_are_merged(guarded):
             assert all(threads.map(lambda _: client.post(path, json=body).is_success, range(2)))
         return one.get("/v1/accounts/b").json()["entry_count"] - before
 
-    assert count("/payment", plain()) == 2
+    assert one.post("/payment", json=plain()).json()["code"] == "transaction_id_missing"
     keys.admin("policy", "set", "payment.duplicate_window_seconds", "86400")
     assert count("/payment", plain()) == 1
     assert count("/pay", plain(amount=50.0, currency="USD")) == 0
@@ -150,9 +148,10 @@ def test_only_single_payments_of_one_principal_without_ids_are_merged(guarded):
         assert count("/payment", plain(**more)) == 1
     for more in {"metadata": {"b": "2", "a": "1"}}, {"metadata": {}}, {"timestamp": 7}:
         assert count("/pay", plain(**more)) == 0
-    assert count("/v1/payments", [plain()]) == 2
-    assert count("/v1/operations", [plain(type="payment")]) == 2
-    assert count("/v1/holds", plain()) == 2
+    refused = [one.post("/v1/holds", json=plain()).json()]
+    for path in "/v1/payments", "/v1/operations":
+        refused += one.post(path, json=[plain(type="payment")]).json()
+    assert [answer["code"] for answer in refused] == ["transaction_id_missing"] * 3
     keys.cluster.settings += ("payment.amount_max=10",)
     keys.cluster.restart()
     assert count("/payment", plain()) == 0
@@ -166,23 +165,6 @@ def test_a_decline_without_an_id_names_the_window(start):
         error = cluster.http().post(path, json=plain()).json()["error"]
         assert "3600 seconds" in error and "transaction_id" in error and "add money" not in error
     assert "add money" in cluster.http().post("/payment", json=plain("own")).json()["error"]
-
-
-def test_a_retry_with_metadata_is_recognized_across_the_rise_to_level_8(start, tmp_path):
-    unpack_operations("9c4771c7", tmp_path)
-    (tmp_path / "n1").rename(tmp_path / "node0")
-    cluster = start(1, "cluster.name=operations", directory=tmp_path)
-    set_rule(cluster, "payment.duplicate_window_seconds", 3600)
-
-    def is_new(amount, order):
-        body = plain(amount=amount, metadata={"order": order})
-        return not cluster.http().post("/payment", json=body).json()["duplicate"]
-
-    assert [is_new(1, "17"), is_new(1, "18")] == [True, False]
-    run(f"{BIN}/syncpay", "cluster", "finalize", "--node", cluster.urls[0])
-    cluster.processes[0].end(signal.SIGTERM)
-    cluster.restart()
-    assert [is_new(1, "17"), is_new(2, "17"), is_new(2, "18")] == [False, True, True]
 
 
 def test_the_rejected_refund_of_a_group_keeps_naming_the_account_at_fault(start):

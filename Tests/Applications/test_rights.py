@@ -10,7 +10,7 @@ from http.client import HTTPConnection
 from urllib.parse import quote
 
 import pytest
-from conftest import BIN, ENVIRONMENT, eventually, group, operate, payment, run
+from conftest import BIN, ENVIRONMENT, eventually, group, named, operate, payment, run
 
 
 def plant(http):
@@ -144,7 +144,7 @@ def test_a_repetition_gets_the_first_answer_only_with_the_same_rights(guarded):
 @pytest.mark.parametrize("loss", ["key", "rule"])
 def test_a_waiting_reader_gets_no_event_after_it_has_lost_its_right(accept, loss, guarded):
     node = guarded()
-    bank, reader = node.client("bank", "pay"), node.client("reader", "read:events")
+    bank, reader = node.client("bank", "pay", "metrics"), node.client("reader", "read:events")
     target = "/v1/events?type=payment" + "&wait=20" * (accept == "application/json")
     with ThreadPoolExecutor() as threads:
         waiting = threads.submit(reader.get, target, headers={"Accept": accept})
@@ -200,9 +200,9 @@ def test_a_follower_that_lags_goes_by_the_newest_keys_and_rules(guarded):
         changes = [("/v1/access", one) for one in actions]
         changes += [("/v1/payments", paid | {"transaction_id": f"late{n}"})]
         requests = [
-            (new, "/v1/payments", paid), (old, "/v1/payments", paid),
+            (new, "/v1/payments", named(paid)), (old, "/v1/payments", named(paid)),
             (old, f"/v1/operations/late{n}", None), (former, f"/v1/operations/late{n}", None),
-            (old, "/v1/operations", [paid]), (old, "/v1/payments", [paid]),
+            (old, "/v1/operations", [named(paid)]), (old, "/v1/payments", [named(paid)]),
         ]  # fmt: skip
         *single, [operation], [plain] = lagging(nodes, nodes.keys["admin"], changes, requests)
         assert [one["code"] for one in single] == ["applied"] * 3 + ["api_key_invalid"]

@@ -314,9 +314,8 @@ def test_a_hidden_text_shows_neither_in_hits_nor_in_a_cursor(guarded):
     assert shop.get("/v1/operations?account=b").status_code == 403
     assert office.get("/v1/operations").status_code == 403
     operate(office, [foreign] * 5000)
-    # A page also ends after a second, so a busy node gives more empty pages.
     counts = [len(page["operations"]) for page in pages(shop)]
-    assert (counts[0], sum(counts)) == (0, 3)
+    assert counts == [3]
 
 
 def test_accounts_are_found_by_their_present_metadata(guarded):
@@ -339,13 +338,13 @@ def test_accounts_are_found_by_their_present_metadata(guarded):
         query = {"metadata." + key: value for key, value in wanted.items()}
         expected = sorted(key for key, pairs in present.items() if wanted.items() <= pairs.items())
         assert names(http, **query, limit=150) == expected
-        assert names(desk, **query, limit=7) == [key for key in expected if key[0][:3] == "c/1"]
+        assert names(desk, **query, limit=7) == [key for key in expected if key[0][:4] == "c/1/"]
         assert names(http, **query, currency="EUR", containing="7/wAL") == [
             key for key in expected if key[1] == "EUR" and "7/W" in key[0]
         ]
         with s.Client(keys.cluster.urls, key=keys.keys["all"]) as client:
             assert len(list(client.accounts(metadata=wanted))) == len(expected)
-    assert names(desk, containing="33/w") == sorted(key for key in present if "133" in key[0])
+    assert names(desk, containing="1/w") == sorted(key for key in present if "/1/" in key[0])
     assert "c/" in keys.admin("accounts", "list", "--metadata=tier=gold", "--containing=wallet")
 
 

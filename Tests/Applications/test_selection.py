@@ -36,12 +36,12 @@ def test_every_route_selects_the_same_accounts_within_the_permissions(guarded):
     narrow = secured.client("narrow", "read:balance=a/a", "read:balance=é/")
     for _ in range(60):
         query = {"pattern": name(), "prefix": draw.choice(["", "", "a", "a/ab/", "*"])}
-        for http, allowed in (whole, ""), (narrow, ("a/a", "é/")):
+        for http, allowed in (whole, ""), (narrow, ("a/a/", "é/")):
             expected = sorted(
                 (one for one in balances if selects(query["pattern"], one)), key=str.encode
             )
             expected = [one for one in expected if one.startswith(query["prefix"])]
-            expected = [one for one in expected if one.startswith(allowed)]
+            expected = [one for one in expected if one.startswith(allowed) or one == "a/a"]
             tail = http.build_request("GET", "/", params=query).url.query.decode()
             assert names(read(http, f"/v1/accounts?limit=7&{tail}")) == expected, query
             sheet = http.get(f"/v1/trial-balance?{tail}").json()

@@ -54,6 +54,7 @@ def test_a_second_ledger_in_one_test_is_refused_at_once():
 PYTHON = """
 import asyncio, pytest, syncpay
 
+@pytest.mark.syncpay(strict=False)
 @pytest.mark.parametrize("again", [1, 2])
 def test_it(syncpay_async_client, syncpay_sandbox, again):
     assert syncpay_sandbox.now().year == 2030

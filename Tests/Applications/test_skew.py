@@ -78,7 +78,7 @@ def test_operations_and_plain_payments_have_their_own_figures(start):
 
 def test_a_terminal_gets_the_summary_and_a_period_only_its_own_operations(start):
     cluster = start(1)
-    sent = [cluster.http().post("/v1/payments", json=payment("a", "b")).json() for _ in range(5)]
+    sent = [operate(cluster.http(), [payment("a", "b")])[0] for _ in range(5)]
     cluster.back_up()
     times = [one["entries"][0]["time"] for one in sent]
     words = [f"{BIN}/syncpay-audit", "skew", cluster.directory / "backup"]

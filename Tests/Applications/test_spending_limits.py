@@ -3,7 +3,7 @@
 from decimal import Decimal
 
 import syncpay
-from conftest import BIN, ROOT, eventually, group, operate, payment, run
+from conftest import BIN, ROOT, eventually, group, named, operate, payment, run
 
 LIMIT = {"amount": "50.00", "per": "month"}
 
@@ -22,7 +22,7 @@ def test_every_route_is_limited_until_the_next_period(start, tmp_path):
     operate(http, [opening("ann", spending_limit=LIMIT), payment("ann", "shop", "30")])
     plain = {"sender": "ann", "receiver": "shop", "amount": 21}
     for path in "/payment", "/v1/payments", "/v1/holds", "/v1/payments?dry_run=true":
-        body = http.post(path, json=plain).json()
+        body = http.post(path, json=named(plain)).json()
         assert (body["code"], body["account"]) == ("above_spending_limit", "ann")
     (tmp_path / "file.csv").write_text(
         "transaction_id,sender,receiver,amount\na,ann,x,15\nb,ann,y,14\n"

@@ -8,7 +8,7 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from conftest import BIN, Cluster, eventually, payment, run
+from conftest import BIN, Cluster, eventually, named, payment, run
 
 OFTEN = "time.server_poll_seconds_min=1", "time.server_poll_seconds_max=1"
 
@@ -43,7 +43,7 @@ def time_server():
 
 
 def stamp(cluster, n=0):
-    response = cluster.http(n).post("/v1/payments", json=payment("a", "b"))
+    response = cluster.http(n).post("/v1/payments", json=named(payment("a", "b")))
     return response.json()["event"]["stamp"] if response.is_success else {}
 
 

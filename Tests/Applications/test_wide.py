@@ -18,7 +18,7 @@ AMOUNTS = {
     "GOLD_999": "987654321098765432109876543211",
     "PTS": "7654321098765432109876543210.99",
 }
-ALWAYS = ["--from=2020-01-01", "--to=2200-01-01"]
+ALWAYS = ["--from=2020-01-01T00:00:00Z", "--to=2200-01-01T00:00:00Z"]
 
 
 def exact(text):
@@ -200,8 +200,7 @@ try await LedgerClient.with(.init(nodes: [CommandLine.arguments[1]])) { client i
   }
 }
 let log = try PaymentLog(directories: [CommandLine.arguments[2]])
-try log.forEachWidePayment { print($0.id, $0.minorUnits); return false }
-do { try log.forEachPayment { _ in true } } catch { print(error) }
+try log.forEachPayment { print($0.id, $0.minorUnits); return false }
 """
 
 
@@ -219,9 +218,9 @@ def test_the_tables_of_the_audit_keep_their_columns(start):
         assert len(places) == 4 and len(set(places)) == 1, lines
 
 
-def test_the_swift_libraries_are_exact_or_refuse(ledger, tmp_path):
+def test_the_swift_libraries_are_exact(ledger, tmp_path):
     program = swift_program(SWIFT, tmp_path)
     said = run(program, ledger.url, ledger.cluster.directory / "node0", env=ENVIRONMENT)
     assert all(f"{code} {amount}\n" in said for code, amount in AMOUNTS.items())
     units = AMOUNTS["ETH"].replace(".", "")
-    assert f"ETH-old {units}\n" in said and f"ETH-old has {units} minor units of ETH" in said
+    assert f"ETH-old {units}\n" in said

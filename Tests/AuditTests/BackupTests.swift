@@ -26,7 +26,8 @@ import Testing
     _ backup: String, _ signed: SignedCluster, number: UInt16 = 1
   ) throws -> RestoredDirectory {
     try RestoredDirectory(
-      backup, at: "\(backup)-restored", number: number, policyPath: nil, newDirectoryID: 77,
+      backup, at: "\(backup)-restored", number: number, policyPath: nil, trustsBackup: true,
+      newDirectoryID: 77,
       in: PosixFileSystem(), meter: ProgressMeter())
   }
 
@@ -65,7 +66,8 @@ import Testing
     let whole = try backup(signed, at: 9)
     func restore(to path: String) throws -> RestoredDirectory {
       try RestoredDirectory(
-        whole + "/", at: path, number: 1, policyPath: nil, newDirectoryID: 77, in: files,
+        whole + "/", at: path, number: 1, policyPath: nil, trustsBackup: true, newDirectoryID: 77,
+        in: files,
         meter: ProgressMeter())
     }
     let file = try files.open("\(base)/file", .create)

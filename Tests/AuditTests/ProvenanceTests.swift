@@ -107,14 +107,14 @@ import Testing
       let transcript = Transcript()
       try report.write(transcript.writer)
       let end = transcript.lines.suffix(5).map(String.init)
-      #expect(end[0] == "syncpay-audit 1.6.0, report format 1", "\(report.name): \(end)")
+      #expect(end[0] == "syncpay-audit 2.0.0, report format 1", "\(report.name): \(end)")
       #expect(end[2].hasPrefix("Input \(cluster.data(2)): cluster ") && end[2].contains("1 to 7"))
       #expect(end[4].hasPrefix("Read up to index 1") && end[4].contains("chain hash "))
       #expect(end[4].contains("ledger digest ") == report.isLedger)
     }
     let page = try openLog(cluster.all).skew(SkewOptions()).page
     let footer = try #require(page.range(of: "<footer>"))
-    #expect(page[footer.upperBound...].contains("syncpay-audit 1.6.0"))
+    #expect(page[footer.upperBound...].contains("syncpay-audit 2.0.0"))
     #expect(page[footer.upperBound...].contains(cluster.batches[11].header.hash.hexadecimal))
   }
 

@@ -3,12 +3,12 @@
 from urllib.parse import quote, urlencode
 
 import httpx
-from Applications.conftest import BIN, run, system_tls
+from Applications.conftest import BIN, new_id, run, system_tls
 from playwright.sync_api import expect
 
 
 def post(url, path, name, status=200, **fields):
-    body = {"transaction_id": name, **fields}
+    body = {"transaction_id": name or new_id(), **fields}
     answer = httpx.post(url + path, json=body, trust_env=False, verify=system_tls())
     assert answer.status_code == status, answer.text
     return answer.json()

@@ -6,7 +6,7 @@ import re
 
 import httpx
 from acts import card, click, confirm, get, pay, post, syncpay, visit
-from Applications.conftest import BIN, run
+from Applications.conftest import BIN, named, run
 from playwright.sync_api import expect
 
 
@@ -166,7 +166,9 @@ def test_branches_agree_with_the_accounts(start, page):
     paid = [(name, chance.choice(["USD", "JPY"])) for name in sorted(names)] + [("ab", "EUR")]
     for part in paid[:6000], paid[6000:]:
         rows = [{"sender": "z", "receiver": n, "amount": 1, "currency": c} for n, c in part]
-        httpx.post(url + "/v1/payments", json=rows, trust_env=False).raise_for_status()
+        httpx.post(
+            url + "/v1/payments", json=list(map(named, rows)), trust_env=False
+        ).raise_for_status()
     for prefix, limit in [("a", 1), ("a/", 3), ("b/", 2), ("a/many/", 1000), ("ab", 99), ("q", 5)]:
         expected = {}
         for name, currency in sorted(paid, key=lambda pair: (pair[0].encode(), pair[1])):

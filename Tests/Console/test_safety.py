@@ -23,7 +23,8 @@ def test_a_restricted_key_sees_only_its_prefix_and_stays_in_its_tab(start, page,
         for sender, receiver in [("secret/1", "bank"), ("shop/a1", "fees"), ("fees", "shop/a1")]
     ]
     post(url, "/v1/groups", "payout", operations=members)
-    rules = [f"{role}=shop/a" for role in ["pay", "read:balance", "read:events"]]
+    roles = "pay", "read:balance", "read:events"
+    rules = [f"{role}=shop/a{n}" for role in roles for n in (1, 2)]
     syncpay(socket, "access", "set", "clerk", *rules)
     key = re.search(r"syncpay_\w+", syncpay(socket, "keys", "create", "clerk"))[0]
     cluster.kill(0)
@@ -114,9 +115,9 @@ def test_another_origin_can_neither_frame_nor_pay(start, page, tmp_path):
     assert get(url, "/v1/events").json()["events"] == []
     page.goto(url + "/ping")
     assert page.evaluate(attempt, ["", "application/json", "cors"]) == 200
-    # An application behind a proxy.
+    # An application behind a proxy needs its name in http.host_names.
     body, origin = {"sender": "a", "receiver": "b", "amount": 1}, {"Origin": "http://app.test"}
-    assert httpx.post(url + "/payment", json=body, headers=origin, trust_env=False).is_success
+    assert httpx.post(url + "/payment", json=body, headers=origin, trust_env=False).is_error
 
 
 def test_programs_keep_their_host_names_and_browsers_need_a_known_one(start, page):
@@ -128,7 +129,8 @@ def test_programs_keep_their_host_names_and_browsers_need_a_known_one(start, pag
         ({"User-Agent": "Mozilla/5.0 (Windows NT 10.0) WindowsPowerShell/5.1"}, 200),
         ({"User-Agent": "Mozilla/5.0 (compatible; a monitor)"}, 200),
         # Behind a proxy.
-        ({"User-Agent": "Mozilla/5.0", "Host": "pay.example.net"}, 200),
+        ({"User-Agent": "Mozilla/5.0", "Host": "pay.example.net"}, 403),
+        ({"User-Agent": "Mozilla/5.0", "Host": "known.test"}, 200),
         ({"User-Agent": "Mozilla/5.0"}, 403),
         ({"User-Agent": "curl/8", "Accept-Language": "*", "Priority": "u=4"}, 403),
     ]:

@@ -12,6 +12,18 @@ from Applications.conftest import BIN, ROOT, free_address, run
 
 CONFIGS = ROOT / "configs"
 CHART = CONFIGS / "helm/syncpay"
+# The shipped configurations have the strict rules.
+FIRST_PAYMENT = (
+    "syncpay accounts open alice --floor unlimited; syncpay accounts open bob; "
+    "syncpay pay --from alice --to bob --amount 12.34"
+)
+
+
+# The first key of `syncpay cluster init` cannot pay.
+FIRST_KEY_PAYMENT = (
+    "syncpay access set shop pay accounts read:balance --timeout 60; "
+    f"export SYNCPAY_API_KEY=$(syncpay keys create shop); {FIRST_PAYMENT}"
+)
 
 
 def compose():

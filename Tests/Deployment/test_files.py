@@ -1,5 +1,6 @@
 """Checks of the units, the compose file and the chart that start nothing."""
 
+import json
 import shlex
 import shutil
 
@@ -27,7 +28,9 @@ def test_compose_publishes_on_loopback_and_shares_no_key():
     ports = [port for service in services.values() for port in service.get("ports", [])]
     assert len(ports) == 4 and {port["host_ip"] for port in ports} == {"127.0.0.1"}
     volumes = [v["source"] for n in "123" for v in services["node" + n]["volumes"]]
-    assert len(set(volumes)) == 6 and "authority" not in volumes
+    assert len(set(volumes)) == 6
+    given = [v["source"] for v in services["settings"]["volumes"] if "operator" in v["source"]]
+    assert [path.rpartition("/")[2] for path in given] == ["client-ca.crt"]
 
 
 @pytest.mark.parametrize(
@@ -60,6 +63,7 @@ def test_settings_of_the_chart_reach_the_node_as_written(tmp_path):
     given = {e["name"]: e.get("value") for e in node["env"]}
     assert given["SYNCPAY_SEGMENT_BYTES_MAX"] == "134217728"
     assert (given["SYNCPAY_TIME_KERNEL"], given["SYNCPAY_HTTP_AUTHENTICATION"]) == ("false", "off")
+    assert given["SYNCPAY_CLUSTER_FIRST_RULES"] == "strict"
     assert "founders" in run("helm", "template", CHART, "--set=founders=2", status=1)
 
 
@@ -74,6 +78,9 @@ def test_the_uploader_is_scraped_and_stops_for_a_restore():
         assert ("AWS_" in str(made["StatefulSet", "syncpay"])) == is_restoring
         assert service["spec"]["selector"] == uploader["spec"]["template"]["metadata"]["labels"]
         assert monitor["spec"]["selector"]["matchLabels"] == service["metadata"]["labels"]
+        nodes, peers = made["ServiceMonitor", "syncpay"]["spec"], made["Service", "syncpay-peers"]
+        assert nodes["selector"]["matchLabels"] == peers["metadata"]["labels"]
+        assert nodes["endpoints"][0]["authorization"]["credentials"]["name"] == "syncpay-metrics"
 
 
 def test_the_unit_gives_flags_to_one_start(tmp_path):
@@ -117,3 +124,9 @@ def test_an_upgrade_keeps_the_installed_claims_and_says_how_to_enlarge_them(tmp_
         assert "--cascade=orphan" in run(*helm, "--set=archive.enabled=true", status=1)
     assert made["StatefulSet", "syncpay"] == installed
     assert "patch pvc data-syncpay-2" in made["ConfigMap", "m"]["text"]
+
+
+def test_the_shipped_configurations_have_the_strict_rules():
+    for place in "debian", "docker":
+        settings = json.loads((CONFIGS / place / "syncpayd.json").read_text())
+        assert settings["cluster"]["first_rules"] == "strict"

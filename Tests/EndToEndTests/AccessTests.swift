@@ -82,7 +82,7 @@ extension EndToEnd {
         try node.syncpay("access", "set", "jwt:" + subject, "pay", at: node.socketOption)
         let token = try provider.token(for: subject)
         for _ in 0..<2 { #expect(try node.pay("valid", key: token).status == 200) }
-        let list = #"[{"sender":"a","receiver":"b","amount":1}]"#
+        let list = #"[{"transaction_id":"listed","sender":"a","receiver":"b","amount":1}]"#
         #expect(
           try node.ask("POST", "/v1/payments", list, key: token).body.contains("sequence"))
         #expect(try node.pay("old", key: provider.token(for: subject, seconds: -300)).status == 401)

@@ -97,7 +97,7 @@ extension EndToEnd {
 
     @Test func `the command and its reports contain the same version`() throws {
       let version = try run("syncpay-audit", ["--version"])
-      #expect(version.status == 0 && version.output.hasPrefix("syncpay-audit 1."), "\(version)")
+      #expect(version.status == 0 && version.output.hasPrefix("syncpay-audit 2."), "\(version)")
       let replay = try run("syncpay-audit", ["replay", sample, "--format", "json"])
       let number = try #require(replay.json["provenance", "version"].string)
       #expect(version.output.contains(" \(number),"))

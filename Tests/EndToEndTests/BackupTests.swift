@@ -22,7 +22,7 @@ extension EndToEnd {
     }
 
     private func restore(
-      _ backup: String, _ data: String, _ number: Int = 1, _ more: [String] = []
+      _ backup: String, _ data: String, _ number: Int = 1, _ more: [String] = ["--trust-backup"]
     ) throws -> CommandResult {
       try run("syncpay", ["restore", backup, "--data", data, "--number", "\(number)"] + more)
     }
@@ -91,7 +91,7 @@ extension EndToEnd {
         try FileManager.default.removeItem(atPath: node.data)
         let made = try restore(folder.path + "/backup", node.data, node.number, ["--key", key])
         try #require(made.status == 0, "\(made)")
-        #expect(made.errors.contains("--policy"))
+        #expect(keyless.errors.contains("--policy") && made.errors.isEmpty)
         try cluster.restart(node)
         try cluster.waitForAgreement()
         try requireOnceEverywhere(record, cluster)

@@ -300,8 +300,10 @@ extension EndToEnd {
         perNode: [wrong: [Cluster.clockOffset: 3_600_000]], isStarted: false
       ) { cluster in
         let (first, second, third) = (cluster.nodes[0], cluster.nodes[1], cluster.nodes[2])
-        for node in [first, second] { try node.start() }
-        for node in [first, second] { try cluster.waitUntilReady(node) }
+        // A new ledger needs all three.
+        try cluster.start()
+        for node in cluster.nodes { node.kill() }
+        try cluster.restart(first, second)
         for (number, node) in [first, second].enumerated() {
           let reply = try node.post(Order.random("two", number).body)
           try #require(reply.status == 200, "\(reply)")

@@ -55,7 +55,7 @@ extension EndToEnd {
           try #require(local.status == 200, "\(local)")
           try #require(local.json["balances", "shop"].digits == "7.00", "\(local)")
           try #require(local.json["consistency"].string == "local")
-          try #require(try alone.get("/transactions/cut").status == 200)
+          try #require(try alone.get("/transactions/cut?consistency=local").status == 200)
           try #require(try alone.get("/v1/members").json["members"].array.count == 3)
           for node in others { node.signal(SIGCONT) }
           _ = try cluster.waitForLeader()

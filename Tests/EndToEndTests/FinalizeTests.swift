@@ -28,34 +28,26 @@ extension EndToEnd {
       }
     }
 
-    @Test func `finalize names a member that is down, and succeeds when it is back`() async throws {
-      try await withCluster(isStarted: false) { cluster in
-        // Nodes that were restarted before the last member came do not write a level by themselves.
-        let first = cluster.nodes[0]
-        let second = cluster.nodes[1]
-        let last = cluster.nodes[2]
-        try cluster.restart(first, second)
-        for node in [first, second] { node.kill() }
-        try cluster.restart(first, second, last)
-        try eventually("the last member is known") {
-          let members = first.status()?["members"].array ?? []
-          return members.count { $0["feature_level"].integer != nil } == 3
-        }
-        last.kill()
-        try eventually("the last member is missed") {
-          let members = [first, second].flatMap { $0.status()?["members"].array ?? [] }
-          return members.count { $0["feature_level"].integer != nil } == 4
-        }
+    @Test
+    func `an old log gets the base level while a member is down, and the next one by finalize`()
+      async throws
+    {
+      try await StoredData.use("released/f1c1077d.tar.gz") { data in
+        let first = data.cluster.nodes[0]
+        let last = data.cluster.nodes[2]
+        try data.cluster.restart(first, data.cluster.nodes[1])
+        let opened = try syncpay("accounts", "open", "late", "--timeout", "60", at: first)
+        #expect(opened.status == 0, "\(opened)")
         let refused = try syncpay("cluster", "finalize", "--timeout", "60", at: first)
         #expect(refused.status == 1, "\(refused)")
         #expect(refused.errors.contains("node3 does not respond"), "\(refused)")
-        #expect(first.status()?["feature_level"].integer == 1)
-        try cluster.restart(last)
+        #expect(first.status()?["feature_level"].integer == 9)
+        try data.cluster.restart(last)
         try eventually("the cluster is finalized") {
           try syncpay("cluster", "finalize", at: last).status == 0
         }
-        let level = try waitForOwnLevel(second)
-        let again = try syncpay("cluster", "finalize", at: second)
+        let level = try waitForOwnLevel(last)
+        let again = try syncpay("cluster", "finalize", at: first)
         #expect(again.output.hasPrefix("the log has feature level \(level) "), "\(again)")
       }
     }

@@ -7,7 +7,9 @@ import Testing
 
 @Suite struct ClaimsTests {
   /// With `recentCount`, the whole ledger finds older ids in files.
-  @Test(arguments: [(1, nil), (2, 50), (3, 50), (4, 20), (5, nil)] as [(UInt64, Int?)])
+  @Test(
+    arguments: [(1, nil), (2, 50), (3, 50), (4, 20), (5, nil), (6, nil), (7, 50)]
+      as [(UInt64, Int?)])
   func `a segment replays alone from its claims, and all that it used is chained`(
     seed: UInt64, recentCount: Int?
   ) throws {
@@ -16,6 +18,7 @@ import Testing
     let log = LoggedRecords()
     pair.log = log
     batches.refers = true
+    batches.hasSafeRules = seed > 5
     batches.widens = seed % 2 == 1
     pair.ledger.readOriginals(from: log)
     if let recentCount {

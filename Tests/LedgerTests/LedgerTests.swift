@@ -117,15 +117,6 @@ import Testing
     #expect(ledger.digest != .zero)
   }
 
-  @Test func `the ledger knows for each event whether it was applied`() throws {
-    var ledger = LedgerState(seed: 1)
-    let payment = try draft("p1", "1", "alice", "bob")
-    _ = try ledger.apply([payment, payment, try draft("p2", "1", "bob", "alice")])
-    _ = try ledger.apply(bytes: records([.beacon(stamp())]), count: 1)
-    let applied = (0...6).map { ledger.wasApplied(EventSequence(UInt64($0))) }
-    #expect(applied == [false, true, false, true, false, false, false])
-  }
-
   // MARK: - Batches that must not be applied
 
   @Test func `a batch that does not follow the last is refused without a change`() throws {

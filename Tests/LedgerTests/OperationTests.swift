@@ -95,6 +95,7 @@ func operation(
         == Self.referringCodes.union([
           .balanceOverflow, .sameAccount, .exponentMismatch, .accountsFull, .checkFailed,
           .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
+          .aboveAmountMax, .stateStricter,
         ]))
   }
 
@@ -148,7 +149,6 @@ func operation(
   @Test func `a payment without details has the record of the old routes`() throws {
     let plain = try operation(Self.pay("ab", "007.50") + ",'metadata':{},'reference':null")
     #expect(plain.unstamped == (try draft("x", "7.5", "a", "b").unstamped))
-    #expect(plain.featureLevel == 1)
   }
 
   @Test func `a fingerprint covers the request, and not the node's limit`() throws {

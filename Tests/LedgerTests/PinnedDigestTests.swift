@@ -70,7 +70,7 @@ import Testing
     let later: Set<OutcomeCode> = [
       .checkFailed, .currenciesFull, .periodClosed, .periodNotOver, .zoneDiffers, .periodChanged,
       .belowCaptured, .aboveSpendingLimit, .amountChanged, .operationUnknown, .totalNotReached,
-      .currencyDiffers,
+      .currencyDiffers, .aboveAmountMax, .stateStricter,
     ]
     #expect(missing == later.union([.balanceOverflow, .accountsFull]))
     #expect(ledger.oldTransactionCount > 0 || !pin.evicts)

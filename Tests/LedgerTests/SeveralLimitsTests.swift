@@ -143,7 +143,7 @@ extension Wallets {
     #expect(card.spent == "day 30")
   }
 
-  @Test func `a list has one limit for each period, and needs feature level 9`() throws {
+  @Test func `a list has one limit for each period`() throws {
     let change = "'type':'change_account','account':'a',"
     for fields in [
       list("day", "day"), list("hour"), list("day") + ",'spending_limit':null",
@@ -158,7 +158,7 @@ extension Wallets {
       list(), "'spending_limit':{'amount':1,'per':'year'}",
       "'spending_limit':{'amount':1,'per':'day','restore_released':true}",
     ] {
-      #expect(try operation(change + fields).featureLevel == 9)
+      #expect(throws: Never.self) { try operation(change + fields) }
     }
     #expect(try operation(change + list("day", "year")) == operation(change + list("year", "day")))
   }

@@ -159,7 +159,7 @@ struct Wallets: ~Copyable {
       #expect(throws: OperationError.self, "\(request)") { try operation(request) }
     }
     for request in [group("1000000", rest), group("1e20", capture(0), refund("x", 0))] {
-      #expect(try operation(request).featureLevel == 9)
+      #expect(throws: Never.self) { try operation(request) }
     }
   }
 }

@@ -43,12 +43,6 @@ extension LedgerState {
     #expect(left.counts == right.counts && left.lastSequence == right.lastSequence)
     #expect(left.accountCount == right.accountCount && left.cluster == right.cluster)
     #expect(left.balances() == right.balances(), "seed \(seed)")
-    for number in 1...left.lastSequence.rawValue + 1 {
-      let sequence = EventSequence(number)
-      if left.wasApplied(sequence) != right.wasApplied(sequence) {
-        Issue.record("seed \(seed): event \(number) differs")
-      }
-    }
     for draft in drafts {
       let isSame =
         try left.lookup(draft.id) == right.lookup(draft.id)

@@ -89,7 +89,10 @@ import Testing
     let first: UInt64 = fresh == nil ? 1 : .random(in: 1..<1 << 48)
     var rejectedCount = 0
     for seed in first..<first + (fresh ?? 8) {
-      rejectedCount += try world(seed: seed).model.events.count { $0.code == .aboveSpendingLimit }
+      let level: Int64 = seed.isMultiple(of: 3) ? FeatureLevel.base : FeatureLevel.current
+      rejectedCount += try world(seed: seed, level: level).model.events.count {
+        $0.code == .aboveSpendingLimit
+      }
     }
     #expect(rejectedCount > 20)
   }
@@ -104,17 +107,5 @@ import Testing
     }
     let found = all.finalize().hexadecimal
     #expect(found == "c703f4b068729e39895b89480c67b0027c0ddbf6516aca5a06298295b8137d70")
-  }
-
-  @Test(arguments: [
-    "'type':'open_account','account':'a','spending_limit':{'amount':0,'per':'day'}",
-    "'type':'change_account','account':'a','spending_limit':null",
-    "'type':'hold','sender':'a','receiver':'b','amount':1,'force':true",
-    "'type':'adjust_hold','hold':'h','amount':1,'force':true",
-    "'type':'adjust_hold','hold':'h','amount':1,'expected_amount':0",
-  ])
-  func `limits and advices need feature level 8, also in a group`(request: String) throws {
-    #expect(try operation(request).featureLevel == 8)
-    #expect(try operation("'type':'group','operations':[{\(request)}]").featureLevel == 8)
   }
 }

@@ -72,9 +72,6 @@ import Testing
         var cursor = RecordCursor(records.span.bytes)
         if cursor.skipUsualPayments(in: records.span.bytes) > 0 {
           #expect(isAccepted && cursor.offset == bytes.count, "seed \(seed): \(bytes)")
-          let level = try TransferView(record, in: bytes.span.bytes).featureLevel(
-            in: bytes.span.bytes)
-          #expect(level == 1)
           skipCount += 1
         }
       }

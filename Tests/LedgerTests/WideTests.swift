@@ -171,32 +171,6 @@ import Testing
     try pair.compare()
   }
 
-  private static let levels: [(String, Int64)] = [
-    (pay("9223372036854775807", "PTS"), 1), (pay("9223372036854775808", "PTS"), 6), (pay("1"), 6),
-    (pay("1", "A1"), 6), (group(pay("1", "USD")), 4), (group(pay("0", "USD")), 6),
-    (group(check("'entry_count':0")), 6), ("'type':'void','hold':'h'", 4),
-    ("'type':'void','hold':'h','reference':'r'", 6),
-    ("'type':'capture','hold':'h','metadata':{'k':''}", 6),
-    ("'type':'capture','hold':'h','metadata':{},'amount':9223372036854775807e18", 4),
-    ("'type':'capture','hold':'h','amount':1e19", 6),
-    ("'type':'refund','payment':'p','reference':'r'", 4),
-    ("'type':'refund','payment':'p','metadata':{'k':''}", 6),
-    ("'type':'define_currency','currency':'BTC','decimals':4", 4),
-    ("'type':'define_currency','currency':'BTC','decimals':5", 6),
-    ("'type':'open_account','account':'a','currency':'PTS','floor':-9223372036854775807", 4),
-    ("'type':'change_account','account':'a','currency':'PTS','ceiling':9223372036854775808", 6),
-  ]
-
-  @Test(arguments: levels)
-  func `only what an earlier node would refuse needs level 6`(request: String, level: Int64) throws
-  {
-    let bytes = try record(request, id: "x")
-    let read = try ClientRecord(Record(firstOf: bytes.span.bytes), in: bytes.span.bytes)
-    let inPlace = read?.featureLevel(in: bytes.span.bytes)
-    #expect(inPlace == level)
-    #expect(try operation(request, rules: rules).featureLevel == level)
-  }
-
   @Test func `a currency may have a limit of its own`() throws {
     var rules = PaymentRules()
     rules.definedCurrencies = self.rules.definedCurrencies
@@ -231,7 +205,7 @@ import Testing
       "shop/tee/till": "shops/tea/till", "secret/an": nil, "zebra": nil, "wallets/nobody": nil,
     ]
     for (typed, name) in expected {
-      let allowed = ["bank", "shop", "wallets/"].map { Array($0.utf8) }
+      let allowed = ["bank", "shop", "wallets/"].map { NameRange(prefix: Array($0.utf8)) }
       let found = ledger.nearestName(to: Array(typed.utf8), within: allowed)
       #expect(found.map { String(decoding: $0, as: UTF8.self) } == name, "\(typed)")
     }

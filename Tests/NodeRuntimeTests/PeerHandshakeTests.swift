@@ -87,12 +87,8 @@ private struct Pair {
     }
   }
 
-  @Test(
-    arguments: [(11...11, 11), (5...12, 12), (11...13, 13), (12...14, 14), (12...40, 15)]
-      as [(ClosedRange<UInt16>, UInt16)])
-  func `a connection has the highest version of both sides`(
-    theirs: ClosedRange<UInt16>, agreed: UInt16
-  ) throws {
+  @Test(arguments: [11...14, 11...15, 15...40, 16...40] as [ClosedRange<UInt16>])
+  func `a peer needs a common version of the protocol`(theirs: ClosedRange<UInt16>) throws {
     let (one, nonce) = (try credentials(1), [UInt8](repeating: 1, count: 32))
     var acceptor = PeerHandshake(try credentials(2), dialled: nil, members: .zero, nonce: nonce)
     let first = bytes(
@@ -104,6 +100,7 @@ private struct Pair {
       Issue.record("the greeting is not answered")
       return
     }
+    guard theirs.contains(15) else { return #expect(second == .refusal(.noCommonVersion, nil)) }
     let proof = try one.signer.sign(
       message: SignedGreetings.message(
         first + bytes(second), firstByteCount: first.count, isDialler: true))
@@ -111,7 +108,7 @@ private struct Pair {
       Issue.record("the proof is not accepted")
       return
     }
-    #expect(peer.version == agreed)
+    #expect(peer.node == one.node)
   }
 
   /// Certificates of a connection as each side sees them. `other`: the certificate that the second

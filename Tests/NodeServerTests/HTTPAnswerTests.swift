@@ -184,7 +184,7 @@ private let membersText =
           + #"""
           }}],"total_count":43,\#
           "next_cursor":"s2a-\#(String(TransactionQuery().filterMark, radix: 16))",\#
-          "node_id":"node1","consistency":"local"}
+          "node_id":"node1","consistency":"linearizable"}
           """#
     )
     let busy = await answer("GET", "/transactions?limit=13")
@@ -318,13 +318,13 @@ private let membersText =
     #expect(
       text(rejected)
         == #"{"status":"rejected","transaction_id":"x","code":"balance_overflow","#
-        + #""event":{"sequence":5},"consistency":"local"}"#)
+        + #""event":{"sequence":5},"consistency":"linearizable"}"#)
     // If the node cannot look the payment up, it is in doubt: the answer must not say that sending
     // it again is safe.
     for node in [ScriptedNode(isPending: true), ScriptedNode(known: nil)] {
       #expect(
         text(await answer("GET", "/transactions/x", node))
-          == #"{"status":"pending","transaction_id":"x","consistency":"local"}"#)
+          == #"{"status":"pending","transaction_id":"x","consistency":"linearizable"}"#)
     }
     let unread = await answer(
       "GET", "/transactions/x", ScriptedNode(known: .applied(EventSequence(42))))

@@ -35,7 +35,8 @@ private func request(
   }
 
   @Test(arguments: [
-    "/get_ledger?consistency=local", "/transactions", "/status", "/health", "/v1/members",
+    "/get_ledger?consistency=local", "/transactions?consistency=local", "/status", "/health",
+    "/v1/members",
     "/v1/policy", "/v1/leader", "/status?consistency=local",
   ])
   func `a local read needs no confirmation`(target: String) async throws {
@@ -52,7 +53,7 @@ private func request(
   }
 
   @Test func `an unknown id is unknown to this node or to the cluster`() async throws {
-    let here = text(await get("/transactions/x"))
+    let here = text(await get("/transactions/x?consistency=local"))
     #expect(here.contains("is known here; sending it is safe"))
     #expect(here.hasSuffix(#","consistency":"local","source":"syncpay"}"#))
     let anywhere = text(await get("/transactions/x?consistency=linearizable"))
@@ -171,7 +172,7 @@ private func request(
     let statuses: [OperatorRefusal: Int] = [
       .malformed: 400, .valueInvalid: 400, .unknownMember: 404, .changing: 409, .noVoters: 409,
       .notLearner: 409, .behind: 409, .wouldStop: 409, .unchanged: 409, .numberTaken: 409,
-      .logNotAhead: 409, .membersTooOld: 409, .accessInvalid: 409, .otherMember: 421,
+      .logNotAhead: 409, .accessInvalid: 409, .otherMember: 421,
       .noLeader: 503, .notReady: 503, .transferFailed: 503, .inDoubt: 503,
     ]
     for refusal in OperatorRefusal.allCases {
@@ -200,9 +201,6 @@ private func request(
       #expect(refused.status == 503 && text(refused).contains(#""code":"cluster_not_upgraded""#))
       #expect(text(refused).contains("node2 has level 1"))
     }
-    let shortfall = LevelShortfall(needed: 2, member: NodeID(2), announced: nil)
-    let first = HTTPProblem(shortfall, name: "node2", for: .access)
-    #expect(first.status == 409 && first.code == "members_too_old")
     for level in ["0", "-1", "65536", "2.5", #""new""#] {
       let body = #"{"level":\#(level)}"#
       #expect(await answer("POST", "/v1/cluster/finalize", node(3), body: body).status == 400)

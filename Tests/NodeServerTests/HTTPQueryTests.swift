@@ -32,7 +32,7 @@ private func balances(_ query: String) -> Result<BalanceQuery, HTTPProblem> {
     let query = try transactions("").get()
     #expect(query == TransactionQuery())
     #expect(query.limit == 100)
-    #expect(query.consistency == .local)
+    #expect(query.consistency == .linearizable)
     // Clients act on balances, so the default is linearizable.
     #expect(try balances("").get().consistency == .linearizable)
     #expect(try balances("consistency=local").get().consistency == .local)

@@ -31,7 +31,7 @@ import Trust
     let member = try await SilentPeer(three, directoryID: 44, cluster: cluster)
     func start(_ number: Int, third port: Int, _ flags: [String]) async throws -> NodeAssembly {
       let addresses = "1=127.0.0.1:\(ports[0]),2=127.0.0.1:\(ports[1]),3=127.0.0.1:\(port)"
-      let settings = try await SettingsLoader(
+      var settings = try await SettingsLoader(
         file: nil, environment: [:],
         flags: [
           "node.id=\(number)", "cluster.members=\(addresses)",
@@ -40,6 +40,8 @@ import Trust
           "time.peer_poll_milliseconds=30000",
         ] + flags
       ).load()
+      // The third member never votes.
+      settings.founding = .atOnce
       let progress = StartProgress(writesSnapshots: false, logger: quiet)
       return try await NodeAssembly.start(settings, progress, logger: quiet)
     }

@@ -1,6 +1,7 @@
 import Books
 import Bytes
 import FoundationEssentials
+import SQLite
 import Testing
 
 @testable import SQLiteIndex
@@ -116,6 +117,32 @@ import Testing
       }
     }
     #expect(damageCount > whole.count / 4096 / 2)
+  }
+
+  /// Newer versions of SQLite read the end of such a value without the rest of its page.
+  @Test(arguments: [4100, 6000, 8300, 12_000, 20_000])
+  func `a value of several pages is read whole, and each of its bytes is checked`(count: Int) throws
+  {
+    let value = (0..<count).map { UInt8(truncatingIfNeeded: $0 % 251) }
+    func stored() throws -> [UInt8] {
+      var found: [UInt8] = []
+      try StoreFormat.open(path, mayCreate: false).run("SELECT bytes FROM long") { row in
+        found = row.blob(0)
+        return false
+      }
+      return found
+    }
+    try StoreFormat.open(path, mayCreate: true).run(
+      "CREATE TABLE long AS SELECT ? AS bytes", [.blob(value)])
+    #expect(try stored() == value)
+    let whole = try Data(contentsOf: URL(filePath: path))
+    for page in 1..<whole.count / 4096 {
+      var bytes = whole
+      bytes[page * 4096 + 20] ^= 1
+      try bytes.write(to: URL(filePath: path))
+      let error = #expect(throws: SQLiteError.self) { try stored() }
+      #expect(error?.isDamage == true, "page \(page)")
+    }
   }
 
   @Test func `a store with other keys is not used`() throws {

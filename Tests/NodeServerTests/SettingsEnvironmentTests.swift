@@ -17,7 +17,7 @@ import Testing
     #expect(loaded.authentication == .required)
   }
 
-  @Test func `those of Kubernetes are ignored, and a misspelt one gets a warning`() {
+  @Test func `those of Kubernetes are ignored, and a misspelt one is found`() {
     let environment = SettingsEnvironment([
       "SYNCPAY_HTTP_PORT": "tcp://10.0.0.1:5001", "SYNCPAY_PORT": "tcp://10.0.0.1:5001",
       "SYNCPAY_HTTP_PORT_5001_TCP_ADDR": "10.0.0.1", "SYNCPAY_SERVICE_HOST": "10.0.0.1",
@@ -25,10 +25,7 @@ import Testing
       "SYNCPAY_NODE_ID": "2", "SYNCPAY_HTTP_AUTHENTIFICATION": "required",
     ])
     #expect(environment.settings == ["SYNCPAY_NODE_ID": "2"])
-    #expect(
-      environment.warnings == [
-        #"the variable "SYNCPAY_HTTP_AUTHENTIFICATION" names no setting and is ignored: "#
-          + "did you mean SYNCPAY_HTTP_AUTHENTICATION?"
-      ])
+    #expect(environment.warnings.isEmpty)
+    #expect(environment.nearMiss?.meant == "SYNCPAY_HTTP_AUTHENTICATION")
   }
 }

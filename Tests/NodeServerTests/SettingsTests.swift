@@ -39,7 +39,7 @@ import Testing
     #expect(settings[.electionMin] == 300)
     #expect(settings.id == NodeID(1))
     #expect(settings.name == "node1")
-    #expect(settings.dataDirectory == "data/node1")
+    #expect(settings.dataDirectory == "")
     #expect(settings.members.map(\.address.host) == ["127.0.0.1", "127.0.0.1", "::1"])
     #expect(settings.peerBind.port == 6001)
   }
@@ -181,32 +181,6 @@ import Testing
     #expect(try await load(flags: flags).replica.raft.leaseTicks == 20)
   }
 
-  @Test(arguments: [
-    ("test_raw_offset_milliseconds", "--clock-offset=300"),
-    ("test_raw_drift_ppm", "--clock-drift=300"),
-  ])
-  func `a test setting of format 1's release is accepted at 0, and else names its replacement`(
-    key: String, option: String
-  ) async throws {
-    let base = ["node.id=1", Self.members]
-    func sources(_ value: Int) -> [(String?, [String: String], [String])] {
-      [
-        (#"{"time": {"\#(key)": \#(value)}}"#, [:], base),
-        (nil, ["SYNCPAY_TIME_\(key.uppercased())": "\(value)"], base),
-        (nil, [:], base + ["time.\(key)=\(value)"]),
-      ]
-    }
-    for (file, environment, flags) in sources(0) {
-      _ = try await load(file: file, environment: environment, flags: flags)
-    }
-    for (file, environment, flags) in sources(300) {
-      let problem = await #expect(throws: SettingsProblem.self) {
-        try await load(file: file, environment: environment, flags: flags)
-      }
-      #expect(problem?.description.contains("syncpayd-wrong-clock \(option)") == true)
-    }
-  }
-
   @Test func `every declared setting is in the list of all settings`() throws {
     let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
       .appending(path: "../../Sources/Node/NodeServer/Settings/SettingKey.swift").standardized
@@ -219,7 +193,7 @@ import Testing
 
   @Test func `a setting without a default is shown as required`() {
     let required = SettingKey.all.filter { $0.defaultText == "(required)" }.map(\.name)
-    #expect(required == ["node.id", "cluster.members"])
+    #expect(required == ["node.id", "node.data_directory", "cluster.members"])
     #expect(SettingsReference.text.hasPrefix("node.id = (required)  (1 to 1023)\n"))
   }
 

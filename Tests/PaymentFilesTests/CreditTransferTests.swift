@@ -42,14 +42,16 @@ import Testing
     }
   }
 
-  @Test func `the bytes decide the encoding, and an envelope does not matter`() throws {
+  @Test func `the mark or the declaration decides the encoding, and an envelope does not matter`()
+    throws
+  {
     let payments = try read(Self.file)
     func declared(_ name: String) -> String { Self.file.replacing("UTF-8", with: name) }
     let windows = declared("windows-1252").unicodeScalars.map { UInt8($0.value) }
     let body = Self.file.drop { $0 != "\n" }
     let enveloped = "<Envelope><AppHdr><Fr>x</Fr></AppHdr>\(body)</Envelope>"
     let others = [
-      declared("ISO-8859-1"), "\u{feff}" + declared("ISO-8859-1"), declared("UTF-16"), enveloped,
+      "\u{feff}" + declared("ISO-8859-1"), declared("UTF-16"), enveloped,
     ]
     for bytes in [windows] + others.map({ Array($0.utf8) }) {
       for pieces in [1, 7, 999] { #expect(try read(bytes, pieces: pieces) == payments) }

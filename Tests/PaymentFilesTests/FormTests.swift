@@ -31,12 +31,15 @@ import Testing
     let marked = "\u{feff}" + text
     let files = [
       Array(text.utf8), Array(marked.utf8),
-      text.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] },
+      marked.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] },
       marked.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] },
     ]
     for file in files {
-      #expect(try read(file) == Self.clean)
-      #expect(try read(file, pieces: 1, isPipe: true) == Self.clean)
+      let ignoring = { (options: inout ReadingOptions) in
+        options.ignoredColumns = ["more", "department"] + (form.hasPrefix("\t") ? ["1"] : [])
+      }
+      #expect(try read(file, ignoring) == Self.clean)
+      #expect(try read(file, pieces: 1, isPipe: true, ignoring) == Self.clean)
     }
   }
 
@@ -49,19 +52,19 @@ import Testing
     ("t,a,b,5,EUR,x\n\(header)", "line 1: 't,a,b,5,EUR,x' looks like a payment"),
     ("\(header)sender;receiver;amount\n", "line 2: 'sender;receiver;amount' is a second header"),
     ("transaction_id,sender,receiver,amount,Amount\n", "two columns are the amount"),
-    ("transaction_id,sender,receiver,amount,Einheit\n", "nothing states the currency"),
-    ("sender,receiver,amount,status\na,b,1,failed", "'currency=status' if that column has it."),
-    ("sender,receiver,amount,currency,refrence\n", "--column 'reference=refrence'"),
+    ("sender,receiver,amount,Einheit\na,b,1,EUR", "Nothing states the currency"),
+    ("\(header)t,a,b,5,USD,x\nu,a,b,5,,x", "line 3: the currency is empty"),
+    (objects[1] + #"{"transaction_id":"u","sender":"a","receiver":"b","amount":1}"#, "--currency"),
+    ("\(header)101.0,a,b,5,EUR,", "a decimal number"),
+    ("\(header)t,\"4000,00\",b,5,EUR,", "with decimals"),
     ("\(header)t,a,b,5,EUR,x\nu,a,b,5,,x", "line 3: the currency is empty"),
     ("\(header)t,a,b,5,EUR,x\nt,a,b,6,EUR,x", "line 3: the id 't' is also used by another payment"),
     ("\(header)t,a,b c,5,EUR,\nu,b\u{a0}c,d,5,EUR,", "(with U+00A0) looks like a name in line 2"),
     ("\(header)2-Dec,a,b,5,EUR,", "a date"), ("\(header)1E+15,a,b,5,EUR,", "scientific"),
-    ("[\(objects[0]),", "this array has no end"),
-    ("\(objects[0])\nnonsense", "line 2: 'nonsense' is not a JSON object"),
+    ("[\(objects[1]),", "this array has no end"),
+    ("\(objects[1])\nnonsense", "line 2: 'nonsense' is not a JSON object"),
     ("{\n\"amount\": 1,\n\"sender\" \"a\"}", "line 3:"),
     (#"{"amount":1,"amount":2}"#, "specified twice"), (#"{"payments":[]}"#, "one payment"),
-    ("\(header.dropLast()),Type\nt,a,b,5,EUR,,rent\nu,a,c,5,EUR,,hold", "line 3: 'Type' is"),
-    (#"{"sender":"a","receiver":"b","amount":1,"balancing":"sender"}"#, "'balancing' is 'sender'"),
     ("PK\u{3}\u{4}", "workbook"), ("\u{feff} <?xml", "XML"),
   ]
 
@@ -85,6 +88,7 @@ import Testing
     let numbered = { (options: inout ReadingOptions) in
       options.columns = [.receiver: "1", .amount: "2", .currency: "3", .transactionID: "4"]
       options.sender = "shop"
+      options.ignoredColumns = ["5", "6"]
     }
     for title in ["", "Email,Sum,Unit,Key,Note,Wallet\n"] {
       #expect(
@@ -96,7 +100,7 @@ import Testing
     let named = try read("step,amount,nameOrig,nameDest,currency_rate\n1,9.5,C1,M1,2\n") {
       $0.columns = [.sender: "nameOrig", .receiver: "nameDest"]
       $0.idPrefix = "sim"
-      $0.ignoredColumns = ["currency_rate"]
+      $0.ignoredColumns = ["step", "currency_rate"]
       $0.currency = "CHF"
     }
     #expect(named == ["sim-2 C1>M1 9.50 CHF "])
@@ -106,12 +110,39 @@ import Testing
     #expect(try read(row + "u,a,b,5,,") { $0.currency = "JPY" }.last == "u a>b 5 JPY ")
   }
 
-  @Test func `another encoding must be named, and must not be UTF-8`() throws {
+  @Test(arguments: [1, 64 << 10])
+  func `the mark or the option decides the encoding, and nothing else`(pieces: Int) throws {
+    func fault(_ bytes: [UInt8]) -> String {
+      do { return "\(try read(bytes, pieces: pieces))" } catch { return error.message }
+    }
     let file = Array(("\(header)t,a,J").utf8) + [0xf6] + Array("rg,5,EUR,".utf8) + [0x80]
-    #expect(throws: FileFault.self) { try read(file) }
+    #expect(fault(file).hasPrefix("line 2: it is not UTF-8") && fault(file).contains("--encoding"))
+    #expect(
+      fault(Array("\(header)t,a,b,5,EUR,".utf8) + [0xc3]).hasPrefix("line 2: it is not UTF-8"))
     #expect(try read(file) { $0.encoding = "windows-1252" } == ["t a>Jörg 5.00 EUR €"])
-    #expect(refusal("\(header)t,a,Jörg,5,EUR,") { $0.encoding = "latin-1" }.contains("is UTF-8"))
+    let text = "\(header)t,a,Jörg,5,EUR,"
+    let wide = text.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
+    #expect(fault(wide).contains("--encoding"))
+    #expect(try read(wide) { $0.encoding = "UTF-16LE" } == ["t a>Jörg 5.00 EUR "])
+    #expect(try read("\u{feff}" + text) { $0.encoding = "latin-1" } == ["t a>Jörg 5.00 EUR "])
     #expect(refusal(header) { $0.encoding = "runes" }.contains("not known"))
+  }
+
+  @Test func `amounts are minor units only if an option says so`() throws {
+    let minor = { (options: inout ReadingOptions) in options.hasMinorUnits = true }
+    #expect(
+      try read(header + "t,a,b,1250,EUR,\nu,a,b,1250,JPY,\nv,a,b,1250,KWD,", minor) == [
+        "t a>b 12.50 EUR ", "u a>b 1250 JPY ", "v a>b 1.250 KWD ",
+      ])
+    #expect(refusal(header + "t,a,b,12.00,EUR,", minor).contains("not a whole number"))
+    #expect(refusal(header + "t,a,b,12,POINTS,", minor).contains("no currency POINTS"))
+    let titled = header.replacing("amount", with: "amount_cents") + "t,a,b,1250,EUR,"
+    #expect(refusal(titled) { $0.columns[.amount] = "4" }.hasSuffix("Pass --minor-units."))
+    let found = try read(titled) {
+      $0.columns[.amount] = "4"
+      $0.hasMinorUnits = true
+    }
+    #expect(found == ["t a>b 12.50 EUR "])
   }
 
   @Test func `only the guards of an export are removed`() throws {

@@ -81,7 +81,7 @@ import Testing
     for text in [
       start + "booked_on\na,b,c,1,EUR,2026-01-01", json + #""created":"2026-01-01T10:00Z"}"#,
     ] {
-      #expect(fault(text).contains("--column 'value_date="))
+      #expect(fault(text).contains("have values, but are not read"))
     }
     #expect(
       fault(start + "date\na,b,c,1,EUR,2026-01-01\na,b,c,1,EUR,2026-01-02").contains(
@@ -95,7 +95,8 @@ import Testing
       ("timestamp", "2026-01-01T10:00Z"), ("day", "20260101"), ("Belegdatum", "0103"),
       ("created_ms", "1767261600000"), ("made_at", "1767261600"),
     ] {
-      #expect(fault(start + "\(column)\na,b,c,1,EUR,\(cell)").contains("--column 'value_date="))
+      #expect(
+        fault(start + "\(column)\na,b,c,1,EUR,\(cell)").contains("have values, but are not read"))
     }
     #expect(fault(start + "date\na,b,c,1,EUR,0001-01-01T00:00:00Z").contains("before 1970"))
   }

@@ -293,11 +293,26 @@ private func cut(_ text: String, _ count: Int) -> String { String(text.dropLast(
   func `every format is read as editors save it`(text: String) throws {
     let windows = text.unicodeScalars.map { $0 == "€" ? 0x80 : UInt8($0.value) }
     let wide = ("\u{feff}" + text).utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] }
+    let fault = #expect(throws: FileFault.self) { try statements(windows) }
+    #expect(fault?.message.contains("--encoding, such as windows-1252") == true)
+    var options = BankFileOptions()
+    options.encoding = "windows-1252"
+    var files = StatementFiles(options)
+    try files.read(FileInput(windows), named: "f")
+    #expect(files.statements.flatMap(\.entries).map(\.details.texts) == [["Müller €"]])
     for bytes in [
-      windows, wide, Array(("\u{feff}\n" + text.replacing("\n", with: "\r\n") + "\r\n\r\n").utf8),
+      wide, Array(("\u{feff}\n" + text.replacing("\n", with: "\r\n") + "\r\n\r\n").utf8),
     ] {
       #expect(try statements(bytes).flatMap(\.entries).map(\.details.texts) == [["Müller €"]])
     }
+  }
+
+  @Test(arguments: ["1252", "ISO-8859-1", "8859-1"])
+  func `the header of OFX declares its encoding`(name: String) throws {
+    let text = ofx("<STMTTRN><DTPOSTED>20260102<TRNAMT>1<MEMO>Müller")
+      .replacing(":100\n", with: ":100\r\nENCODING:USASCII\r\nCHARSET:\(name)\r\n")
+    let read = try statements(text.unicodeScalars.map { UInt8($0.value) })
+    #expect(read.flatMap(\.entries).map(\.details.texts) == [["Müller"]])
   }
 
   @Test func `entries are taken up to the limit, and no further`() throws {

@@ -24,7 +24,7 @@ import Testing
 
   @Test func `without a header, the last cells are optional`() throws {
     #expect(
-      try read("a,10.00\nb,20.00,x\nc,30.50,y,more\n", Self.numbered) == [
+      try read("a,10.00\nb,20.00,x\nc,30.50,y,\n", Self.numbered) == [
         "p-1 shop>a 10.00 EUR ", "p-2 shop>b 20.00 EUR x", "p-3 shop>c 30.50 EUR y",
       ])
     #expect(try read("a,10.00,\"x\ny\"\nb,2,x; 5\n", Self.numbered).count == 2)
@@ -104,22 +104,11 @@ import Testing
     #expect(try read(file) { $0.compactsIBANs = true } == ["t a>\(compact) 5.00 EUR "])
     #expect(try read(file) { $0.allowsSimilarNames = true } == ["t a>\(spaced) 5.00 EUR "])
     let wrong = try survey("\(header)t,a,\(compact.dropLast())1,5,EUR,") { _ in }
-    #expect(wrong.warnings.count == 1 && wrong.warnings[0].contains("check digits"))
-  }
-
-  @Test(arguments: [
-    ("Execution date", "2026-01-04", false), ("date", "04.01.2026", false),
-    ("date", "2026-01-03", true),
-    ("date", "02/01/2026", true), ("due date", "2026-02-01", true), ("status", "rejected", false),
-    ("type", "expiry", false), ("date", "03.02.28", false), ("date", "20260104", false),
-    ("date", "03-Feb-2026", false), ("date", "\"Jan 04, 2026\"", false),
-    ("date", "2026-01-03T23:00", true), ("date", "2 Jan 26", true),
-    ("\"Notes\n(optional)\"", "x", true),
-  ])
-  func `another column may say that a row is not to be paid now`(
-    name: String, cell: String, isPaid: Bool
-  ) {
-    let file = "\(header.dropLast()),\(name)\nt,a,b,5,EUR,,\(cell)\n"
-    #expect(refusal(file) { $0.today = "2026-01-03" }.hasPrefix("paid") == isPaid)
+    #expect(wrong.hasInvalidIBAN)
+    for (name, isInvalid) in [
+      (compact.dropLast(), true), (compact + "0", true), (compact[...], false),
+    ] {
+      #expect(try survey("\(header)t,a,\(name),5,EUR,") { _ in }.hasInvalidIBAN == isInvalid)
+    }
   }
 }

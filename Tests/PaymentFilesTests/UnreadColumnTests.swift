@@ -11,107 +11,69 @@ import Testing
         + cells.map { "t\($0),a,b,5,EUR,2026-01-02,\($1)\n" }.joined(),
       cells.map {
         #"{"transaction_id":"t\#($0)","sender":"a","receiver":"b","amount":5,"#
-          + #""date":"2026-01-02","\#(name)":"\#($1)"}"#
+          + #""currency":"EUR","date":"2026-01-02","\#(name)":"\#($1)"}"#
       }.joined(separator: "\n"),
     ]
   }
 
-  @Test(arguments: [
-    ("debit_credit", "Debit|Credit"), ("x", "Debit|Credit|Fee"), ("x", "S|H"), ("x", "CR|DR"),
-    ("x", "Credit|Credit"), ("x", "in|out|internal"), ("x", "1|-1"), ("Direction", "up|down"),
-    ("D/C", "1|2"), ("Credit", "|5.00"), ("Soll/Haben", "x"), ("flowDirection", "A"),
-    ("state", "posted|draft|cancel"), ("parent_state", "live|wip"), ("State", "1|2"),
-    ("state", "Verbucht|Koncept"), ("Payment Status", "paid|failed"), ("status", "FAILED"),
-    ("status", "ok|payout_canceled"), ("status", "eaten|paid"), ("status", "Koncept|Koncept"),
-    ("status", "approved|"), ("status", "completed|pending"), ("docstatus", "0|1"),
-    ("result", "card error"), ("x", "live|draft"), ("x", "posted|wip"), ("x", "open|done"),
-    ("x", "Sale|Payment Reversal"), ("kind", "sale|refund"), ("note", "|cancelled|"),
-    ("is_voided", "false|true"), ("isDeleted", "1"), ("reversal_of", "|t0"),
-    ("canceled_at", "|2026-01-02"), ("Amount Refunded", "0.00|5.00"), ("Storno", "|X"),
-    ("is_debit", "true|false"), ("x", "Dr.|Cr."), ("x", "Money In|Money Out"),
-    ("x", "SPEND|RECEIVE"), ("x", "Payment Sent|Payment Received"), ("Generalumkehr (GU)", "0|1"),
-    ("Posting", "Yes|No"), ("discarded_at", "|2026-01-02"), ("x", "Invoice|Credit Note"),
-    ("status", "Paid|Approved"), ("posted", "true|false"), ("approved", "no"),
-    ("settled_at", "2026-01-02|"),
-  ])
-  func `a column with a direction, a status or a reversal stops both commands`(
-    name: String, values: String
-  ) {
-    for text in files(name, values) {
-      for isHistory in [false, true] {
-        let message = refusal(text) { $0.isHistory = isHistory }
-        #expect(message.contains("--ignore-column '\(name)'"), "\(message)")
-        #expect(message.contains("--only '\(name)="))
-        #expect(
-          refusal(text) {
-            $0.isHistory = isHistory
-            $0.ignoredColumns = [name]
-          }
-          .hasPrefix("paid"))
-      }
-    }
-  }
-
-  @Test(arguments: [
-    ("state", "CA|OK|IN"), ("state", "New York|Texas"), ("country", "CR|AF|DE|IN"),
-    ("country", "IN|IN"), ("size", "S|M|L"), ("grade", "A|B|C|D"), ("type", "deposit|deposit"),
-    ("type", "CASH_IN|DEBIT|PAYMENT"), ("method", "Credit card|Debit card"),
-    ("method", "credit|cash"), ("credit_limit", "500|0"), ("Card Funding", "credit|debit"),
-    ("marital_status", "single|married"),
-    ("note", "draft beer for the party|refund of the deposit, see mail|thanks"),
-    ("note", "ok|thanks|"), ("customer", "new|returning"), ("status", "completed|Paid"),
-    ("status", "|"), ("voided", "false|0||N"), ("posted", "true|yes"), ("posted_by", "ann|"),
-    ("refund_policy", "strict"), ("created_at", "2026-01-02|"), ("Debit", "0.00|"),
-  ])
-  func `a harmless column does not`(name: String, values: String) {
-    for text in files(name, values.filter { $0 != "," }) {
-      for isHistory in [false, true] {
-        let message = refusal(text) { $0.isHistory = isHistory }
-        #expect(message.hasPrefix("paid"), "\(message)")
-      }
-    }
-  }
-
-  @Test(arguments: [("status", "pending|new"), ("paid", "no|no"), ("x", "pending")])
-  func `what is still due may be paid, but is no history`(name: String, values: String) {
-    let text = files(name, values)[0]
-    #expect(refusal(text).hasPrefix("paid"))
-    #expect(refusal(text) { $0.isHistory = true }.contains("--ignore-column"))
-  }
-
-  @Test func `the option in the message selects the rows that the command should book`() {
-    let paid = files("Paid", "yes|no")[0]
-    #expect(refusal(paid).contains("Pass --only 'Paid=no' to"))
-    #expect(refusal(paid) { $0.isHistory = true }.contains("Pass --only 'Paid=yes' to"))
-    #expect(refusal(files("status", "|void")[0]).contains("Pass --only 'status=' to"))
-    #expect(refusal(files("x", "|paid|void")[0]).contains("Pass --only 'x=paid' --only 'x=' to"))
-  }
-
-  @Test func `one row among many decides, also in a pipe and without a header`() throws {
-    let states = (0..<300).map { "Region \($0)" }.joined(separator: "|")
-    #expect(refusal(files("state", states)[0]).hasPrefix("paid"))
-    #expect(refusal(files("state", states + "|failed")[0]).contains("is not read"))
-    let times = (0..<300).map { "2026-01-02 \($0)" }.joined(separator: "|")
-    #expect(
-      refusal(files("posted_at", times + "|")[0]) { $0.isHistory = true }.hasPrefix("line 302"))
-    #expect(throws: FileFault.self) {
-      try read(Array(files("state", "posted|draft")[0].utf8), isPipe: true)
-    }
-    let bare = refusal("t,a,b,5\nu,a,b,5,draft\n") {
-      $0.columns = [.transactionID: "1", .sender: "2", .receiver: "3", .amount: "4"]
-      $0.decimalMark = .point
-    }
-    #expect(bare.contains("--ignore-column '5'"), "\(bare)")
-  }
-
-  @Test func `the survey has the other columns with their values`() throws {
-    for text in files("memo's", "x|y|X") {
+  private func message(_ text: String, isPipe: Bool = false, ignoring: [String] = [])
+    -> String
+  {
+    do {
       var options = ReadingOptions()
-      options.isHistory = true
-      let found = try PaymentFile(FileInput(Array(text.utf8)), options).survey.unreadColumns
-      #expect(found.map(\.samples) == ["'x', 'y'"])
-      #expect(found.map(\.ignoringOption) == [#"--ignore-column 'memo'\''s'"#])
+      options.dateColumn = "date"
+      options.ignoredColumns = ignoring
+      return "paid \(try read(Array(text.utf8), isPipe: isPipe) { $0 = options }.count)"
+    } catch { return error.text(outcome: "Nothing was paid.") }
+  }
+
+  @Test(
+    arguments: [
+      ("Debet/Kredit", "Debet|Kredit"), ("tila", "luonnos"), ("status", "completed|completed"),
+      ("note", "||thanks"), ("voided", "false|0"), ("timestamp", "1"), ("force", "true"),
+      ("type", "payment"), ("Amount2", "5"), ("metadata.x", "1"),
+    ], [false, true])
+  func `every column with a value is refused until an option names it`(
+    column: (name: String, values: String), isPipe: Bool
+  ) {
+    let count = column.values.split(separator: "|", omittingEmptySubsequences: false).count
+    for text in files(column.name, column.values) {
+      #expect(message(text, isPipe: isPipe).hasSuffix("\n  --ignore-column '\(column.name)'"))
+      #expect(message(text, isPipe: isPipe, ignoring: [column.name]) == "paid \(count)")
     }
+    for text in files(column.name, " |") { #expect(message(text, isPipe: isPipe) == "paid 2") }
+  }
+
+  @Test func `one message has all columns, also those of the last row`() {
+    let rows = (0..<3000).map { ",a,b,oops,EUR,2026-01-02,,n\($0),\n" }.joined()
+    let text = "transaction_id,sender,receiver,amount,currency,date,it's,Note,empty\n" + rows
+    #expect(
+      message(text + "z,a,b,5,EUR,2026-01-02,draft,,") == """
+        Nothing was paid. These columns have values, but are not read:
+          'it's': 'draft'
+          'Note': 'n0', 'n1', 'n2', 'n3', …
+        Read a column with --column FIELD=COLUMN, select rows by it with --only COLUMN=VALUE, or \
+        ignore it. This line ignores them all:
+          --ignore-column 'it'\\''s' --ignore-column 'Note'
+        """)
+  }
+
+  @Test func `cells after the named columns of a file without a header are refused`() {
+    var options = ReadingOptions()
+    options.columns = [.transactionID: "1", .sender: "2", .receiver: "3", .amount: "5"]
+    for text in ["t,a,b,,12,50\nu,a,b,,7,25\n", "t;a;b;;12\nu;a;b;;7;draft\n"] {
+      #expect(refusal(text) { $0 = options }.contains("column 6: '"))
+    }
+  }
+
+  @Test func `ignoring a column does not make its currency dollars`() {
+    let text = "transaction_id,sender,receiver,amount,Währung,date\nt,a,b,5,EUR,2026-01-02"
+    #expect(message(text, ignoring: ["Währung"]).contains("Pass --currency CODE."))
+  }
+
+  @Test func `an export needs no option`() throws {
+    let head = header.dropLast() + ",timestamp,sequence,processed_by,value_date,force\n"
+    #expect(try read(head + "t,a,b,5,EUR,,1.5,7,node1,2026-01-02,true").count == 1)
   }
 
   @Test func `rows are selected after they have been numbered`() throws {
@@ -142,6 +104,7 @@ import Testing
   @Test func `a part of a pipe whose rows are all left out is not its end`() throws {
     var options = ReadingOptions()
     options.selections = RowSelection.all([("x", "yes")])
+    options.dateColumn = "date"
     let text = files("x", "no|no|no|no|no|yes")[0]
     var file = try PaymentFile(FileInput(Array(text.utf8), isPipe: true), options)
     #expect(try file.next(countMax: 2).map(\.line) == [7])

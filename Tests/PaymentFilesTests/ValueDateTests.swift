@@ -103,12 +103,22 @@ import Testing
     #expect(try request(file("30/11/2026") + "u,a,b,6,EUR,Nov 30 2026\n").contains("2026-11-30"))
   }
 
-  @Test func `only the option makes it read the column, and the warning says so`() throws {
-    #expect(try !request(file("2026-11-30"), column: nil).contains("value_date"))
-    let warnings = try opened(file("2026-11-30"), column: nil).survey.warnings
-    #expect(warnings.contains { $0.hasSuffix("--column 'value_date=Booking date'.") })
-    #expect(try opened(file("2026-11-30"), column: "6").survey.warnings.isEmpty)
+  @Test func `a column value_date is read, and another one must be named`() throws {
+    let own = file("2026-11-30").replacing("Booking date", with: "Value Date")
+    #expect(try request(own, column: nil).contains(#""value_date":"2026-11-30""#))
+    #expect(refusal(file("2026-11-30")).contains("'Booking date': '2026-11-30'"))
     #expect(refusal(file("2026-11-30")) { $0.dateColumn = "day" }.contains("must be 'day'"))
+  }
+
+  @Test func `a row without a date among others needs an option`() throws {
+    #expect(days("2024-01-02", "").hasPrefix("line 3: the row has no date, and line 2 has one"))
+    #expect(days("", "2024-01-02", isPipe: true).contains("--date DAY"))
+    var options = ReadingOptions()
+    options.dateColumn = "6"
+    options.date = Day(text: "2026-01-05".utf8)
+    var dated = try PaymentFile(
+      FileInput(Array((file("2026-01-02") + "u,a,b,1,EUR,").utf8)), options)
+    #expect(try dated.next(countMax: 9).map(\.valueDate) == ["2026-01-02", "2026-01-05"])
   }
 
   @Test func `a date too far ahead refuses the file`() throws {
@@ -121,7 +131,7 @@ import Testing
   }
 
   @Test func `a blank cell is no date, and JSON must have the key`() throws {
-    #expect(try request(file(" ")).hasSuffix(#""value_date":null}"#))
+    #expect(try !request(file(" ")).contains("value_date"))
     let object = #"{"transaction_id":"t","sender":"a","receiver":"b","amount":5,"date":"1.2.2026"}"#
     #expect(try request(object, column: "date").contains("2026-02-01"))
     #expect(refusal(object) { $0.dateColumn = "day" }.contains("no key 'day'"))

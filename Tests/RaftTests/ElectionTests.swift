@@ -57,6 +57,19 @@ import Testing
     #expect(node.role == .candidate)
   }
 
+  @Test func `a node that founds unanimously needs every vote while its log is empty`() {
+    var node = RaftNode.test(term: 0, log: [])
+    node.foundsUnanimously = true
+    node.becomePreCandidate()
+    node.take(.preVoteResponse(term: Term(1), granted: true), from: nodeB)
+    #expect(node.role == .preCandidate)
+    node.take(.preVoteResponse(term: Term(1), granted: true), from: nodeC)
+    node.take(.voteResponse(term: Term(1), granted: true), from: nodeB)
+    #expect(node.role == .candidate)
+    node.take(.voteResponse(term: Term(1), granted: true), from: nodeC)
+    #expect(node.role == .leader)
+  }
+
   @Test func `the same seed gives the same node`() {
     var left = RaftNode.test(seed: 3)
     var right = RaftNode.test(seed: 3)

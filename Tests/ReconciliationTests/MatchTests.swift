@@ -177,7 +177,7 @@ import Testing
     #expect(try Scene(file, ledger: paid).result.isExplained)
     let other =
       "Date,Amount,Text\n2026-01-09,-1,charge\n2026-01-09,-1,charge\n2026-01-09,-1,charge\n"
-    let more = try Scene(other, ledger: paid).proposed()
+    let more = try Scene(files: [other], ledger: paid, balances: (0, -3)).proposed()
     #expect(more.count == 1 && !paid.contains { $0.id == more[0].id })
     #expect(try Scene(statement(days: 32...59, opening: 0, []), ledger: paid).result.isExplained)
   }
@@ -244,7 +244,9 @@ import Testing
       ])
     #expect(
       try Scene(statement([(20, -12, "cheque")]), ledger: [booked("a", 2, -12)]).proposed().isEmpty)
-    let downloads = ["fee", "monthly fee"].map { "Date,Amount,Text\n2026-01-09,-7,\($0)\n" }
+    let downloads = ["fee", "monthly fee"].map {
+      "Date,Amount,Text,Balance\n2026-01-09,-7,\($0),-7\n"
+    }
     #expect(try Scene(downloads[0], downloads[1], ledger: []).proposed().count == 1)
   }
 

@@ -25,7 +25,9 @@ import Testing
         isLast = today == SeededBank.lastDay
         let from = isLast ? -20 : today + 1 - bank.draw((isStable ? 6 : 0)...10)
         today = min(today + bank.draw(1...10), SeededBank.lastDay)
-        let format = SeededBank.Format.allCases[bank.draw(0...(isLast ? 2 : isStable ? 3 : 5))]
+        var format = SeededBank.Format.allCases[bank.draw(0...(isLast ? 2 : isStable ? 3 : 5))]
+        // OFX has no opening balance, so nothing is proposed from it.
+        if format == .ofx, isStable || isLast { format = .mt940 }
         guard let file = bank.download(format, from...today) else { continue }
         files.append(file)
         let own = bank.entries.filter { $0.issued ?? .max <= today }.map {
@@ -61,13 +63,11 @@ import Testing
       }
     }
     print("stable: \(isStable), \(counts)")
-    #expect(counts.withheld * 3 < counts.proposed * 2)
+    #expect(counts.atEnd * 10 < counts.proposed)
   }
 
-  @Test(arguments: [true, false], ["", feeRules])
-  func `no series of downloads books what the ledger has in another form`(
-    isStable: Bool, rules: String
-  ) throws {
+  @Test(arguments: [true, false])
+  func `no series of downloads books what the ledger has in another form`(isStable: Bool) throws {
     var proposedCount = 0
     for seed in Self.bankSeeds {
       var bank = SeededBank(seed: seed, isStable: isStable)
@@ -88,7 +88,7 @@ import Testing
           files: files.suffix(bank.draw(1...3)),
           ledger: own + bank.otherForms.filter { $0.date <= day(today) } + paid)
         let holds = bank.holds.filter { $0.days.contains(today) }.map { 100 * $0.amount }
-        paid += try scene.proposed(rules, holds: holds)
+        paid += try scene.proposed(holds: holds)
         let surplus = bank.known(on: today).surplus(in: own + paid)
         try #require(
           surplus == [],
@@ -97,7 +97,7 @@ import Testing
       }
       proposedCount += paid.count
     }
-    #expect(proposedCount >= Self.bankSeeds.count / (rules.isEmpty ? 4 : 1))
+    #expect(proposedCount >= Self.bankSeeds.count)
   }
 
   private func csv(_ rows: String...) -> String {
@@ -110,26 +110,20 @@ import Testing
     let both = try Scene(statement(opening: -60, entries), ledger: ledger)
     #expect(try both.proposed().map(\.amount) == [400] && both.proposal().withheld.isEmpty)
     for file in [statement(entries), csv("01-10,-340,fee", "01-12,-125,fee", "01-20,-4,fee")] {
-      let scene = try Scene(file, ledger: ledger)
+      let scene = try Scene(files: [file], ledger: ledger, balances: (0, -469))
       let withheld = try scene.proposal().withheld
       #expect(try scene.proposed().map(\.amount) == [400] && withheld.count == 2)
       #expect(try scene.proposal(checked: [withheld[0].id]).payments.count == 2)
     }
   }
 
-  @Test func `a slow batch is withheld, and a second fee that the balances show is not`() throws {
+  @Test func `a slow batch is withheld`() throws {
     let ledger = [booked("a", 3, 10), booked("b", 4, 20)]
-    #expect(try Scene(statement([(11, 30, "x")]), ledger: ledger).proposed().isEmpty)
-    var paid: [Movement] = []
-    for opening in [0, -5, -5] {
-      paid += try Scene(statement(days: 9...9, opening: opening, [(9, -5, "fee")]), ledger: paid)
-        .proposed()
-    }
-    #expect(paid.count == 2)
+    #expect(try Scene(statement([(11, 30, "x")]), ledger: ledger).proposed("x").isEmpty)
   }
 
   @Test(arguments: [true, false], [true, false])
-  func `a second fee of a day is new if its statement opens after the first`(
+  func `a second fee of a day is new if the statements show both`(
     isBookedByHand: Bool, hasOpenCheque: Bool
   ) throws {
     var ledger = hasOpenCheque ? [booked("cheque", 2, -5003)] : []
@@ -137,9 +131,9 @@ import Testing
     ledger += isBookedByHand ? [booked("a", 9, -5)] : try Scene(first, ledger: ledger).proposed()
     #expect(try Scene(first, ledger: ledger).proposed().isEmpty)
     let second = statement(days: 9...9, opening: -5, [(9, -5, "fee")])
-    let scene = try Scene(second, ledger: ledger)
-    #expect(try scene.proposed().map(\.amount) == [500] && !scene.remarks.contains("differed"))
-    #expect(try scene.proposed("").count == (hasOpenCheque ? 0 : 1))
+    #expect(try Scene(second, ledger: ledger).proposed().count == (isBookedByHand ? 1 : 0))
+    let scene = try Scene(files: isBookedByHand ? [second] : [first, second], ledger: ledger)
+    #expect(try scene.proposed().map(\.amount) == [500])
     ledger += try scene.proposed()
     for files in [[first], [second], [first, second]] {
       #expect(try Scene(files: files, ledger: ledger).proposed().isEmpty)
@@ -148,7 +142,7 @@ import Testing
 
   @Test func `a late booking with an old date is not taken for its twin`() throws {
     let paid = try Scene(statement(days: 1...10, [(3, -5, "fee"), (9, -7, "x")]), ledger: [])
-      .proposed()
+      .proposed("fee\nx")
     let later = statement(days: 11...20, opening: -12, [(3, -5, "fee")])
     let more = try Scene(later, ledger: paid).proposed()
     #expect(more.map(\.amount) == [500])
@@ -160,11 +154,6 @@ import Testing
     let paid = try Scene(files[1], ledger: []).proposed()
     #expect(try Scene(files[0], ledger: paid).proposed().isEmpty)
     #expect(try Scene(files: files, ledger: paid).proposed().count == 1)
-  }
-
-  @Test func `the same fee is proposed in each month, also without balances`() throws {
-    let paid = try Scene(csv("01-31,-4,fee"), ledger: []).proposed()
-    #expect(try Scene(csv("02-28,-4,fee"), ledger: paid).proposed().count == 1)
   }
 
   @Test func `nothing is proposed from statements that contradict their balances`() throws {
@@ -181,7 +170,7 @@ import Testing
 
   @Test func `different entries of one amount are neither merged nor matched`() throws {
     let files = [csv("01-03,1,A", "01-15,25,Club B"), csv("01-15,25,Club C")]
-    let paid = try Scene(files[0], ledger: []).proposed("a\nclub")
+    let paid = try Scene(files: [files[0]], ledger: [], balances: (0, 26)).proposed("a\nclub")
     for given in [files, [files[1]]] {
       let scene = try Scene(files: given, ledger: paid)
       #expect(
@@ -190,7 +179,7 @@ import Testing
       #expect(!scene.result.isExplained)
     }
     let next = try Scene("Date,Amount,Text,Balance\n2026-01-15,25,Club C,51\n", ledger: paid)
-    #expect(try next.proposed("club").map(\.amount) == [-2500])
+    #expect(next.items.contains("only_at_bank () 25 ="))
     let cheque = try Scene(csv("01-09,-9,CHECK 500177"), ledger: [booked("a", 9, -9, "No. 500104")])
     #expect(cheque.items[0].hasPrefix("uncertain"))
     let twice = try Scene(

@@ -3,9 +3,11 @@ import Reconciliation
 import Testing
 
 @Suite struct RuleTests {
-  /// The other accounts of what is proposed while a hold is open, so that only rules count.
+  /// The other accounts of what is proposed. Files without balances get those of a fee of 3.
   private func accounts(_ file: String, _ rules: String) throws -> [String] {
-    try Scene(file, ledger: []).proposed(rules, holds: [1]).map(\.other)
+    let isBare = !file.contains(":60F:") && !file.contains("Balance")
+    return try Scene(files: [file], ledger: [], balances: isBare ? (0, -3) : (nil, nil))
+      .proposed(rules).map(\.other)
   }
 
   @Test(arguments: [
@@ -23,13 +25,15 @@ import Testing
 
   @Test func `the name of the account is no text of its entries`() throws {
     let file =
-      "Date,Account Name,Text,Amount\n2026-01-02,Interest Checking,Deposit,100\n2026-01-03,Interest Checking,Interest,1\n"
+      "Date,Account Name,Text,Amount,Balance\n2026-01-02,Interest Checking,Deposit,100,100\n"
+      + "2026-01-03,Interest Checking,Interest,1,101\n"
     #expect(try accounts(file, "interest").count == 1)
   }
 
   @Test func `all filled cells must fit, and the first such row gives the account`() throws {
     let file = statement([(1, -25, "fee"), (2, -26, "fee"), (3, 4, "fee"), (4, 400, "fee")])
-    let rules = "fee,,OUT,25.00,small\nfee,,out,,\nfee,NTRF,in,\"100,00\",back\nfee,NCHG,,,no"
+    let rules =
+      "fee,,OUT,25.00,small\nfee,,out,999,\nfee,NTRF,in,\"100,00\",back\nfee,NCHG,in,999,no"
     #expect(throws: FileFault.self) { try accounts(file, rules) }
     #expect(try accounts(file, rules.replacing(",00", with: "")) == ["small", "fees", "back"])
   }
@@ -63,9 +67,12 @@ import Testing
     ("text,max_amount\nfee,5", "'max_amount' is repeated, or is none of"),
     ("text,text\nfee,x", "is repeated"), ("account\nfees", "no line names"),
     ("text,account\n,fees", "needs a text or a code"), ("text\n*", "has no word"),
-    ("text,direction\nfee,debit", "neither in nor out"),
-    ("text,amount_max\nfee,1.000", "not a clear amount"),
-    ("text,amount_max\nfee,-5", "without a sign"), ("text,amount_max\nfee,$5", "in EUR"),
+    ("text,direction\nfee,out", "needs a direction, which is in or out, and an amount_max"),
+    ("text,direction,amount_max\nfee,,5", "needs a direction"),
+    ("text,direction,amount_max\nfee,debit,5", "neither in nor out"),
+    ("text,direction,amount_max\nfee,out,1.000", "not a clear amount"),
+    ("text,direction,amount_max\nfee,out,-5", "without a sign"),
+    ("text,direction,amount_max\nfee,out,$5", "in EUR"),
     ("text,amount_max\nfee,4,50", "a field without a column"),
     ("text,,account\nfee,out,x", "a field without a column"),
     ("text\n" + String(repeating: "a\n", count: 1001), "more than 1,000 rules"),

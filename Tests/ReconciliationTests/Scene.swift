@@ -58,7 +58,8 @@ struct Scene {
 
   init(
     files: [String], ledger: [Movement], opening: Int = 0, closed: Int? = nil, decided: String = "",
-    signs: BankFileOptions.Signs? = .amount
+    signs: BankFileOptions.Signs? = .amount, account: String = "bank",
+    balances: (opening: Int?, closing: Int?) = (nil, nil)
   ) throws {
     var options = BankFileOptions()
     options.signs = signs
@@ -66,9 +67,14 @@ struct Scene {
     for (place, file) in files.enumerated() {
       try read.read(FileInput(Array(file.utf8)), named: "f\(place)")
     }
+    var statements = read.statements
+    let stated = try [balances.opening, balances.closing].map { amount in
+      try amount.map { try BankAmount(typed: Array("\($0)".utf8), in: "EUR", mark: nil) }
+    }
+    statements[0].state(opening: stated[0], closing: stated[1])
     let bank = try BankAccount(
-      read.statements, in: try Currency(iso4217: "EUR"), from: nil, through: nil)
-    var mirror = Mirror(name: "bank", sign: .mirror)
+      statements, in: try Currency(iso4217: "EUR"), from: nil, through: nil)
+    var mirror = Mirror(name: account, sign: .mirror)
     mirror.movements = ledger
     mirror.closedThrough = closed.map(day)
     for place in ledger.indices { mirror.movements[place].number = UInt64(place + 1) }
@@ -102,21 +108,30 @@ struct Scene {
 
   var remarks: String { result.remarks.joined(separator: "\n") }
 
-  /// `rules` are rows of a file of rules, and `holds` are amounts in cents.
-  func proposal(_ rules: String = feeRules, holds: [Int] = [], checked: Set<String> = []) throws
-    -> Proposal
-  {
-    let text = "text,code,direction,amount_max,account\n" + rules
+  /// `rules` are rows of a file of rules. One without a direction stands for two, with any amount.
+  /// `holds` are amounts in cents.
+  func proposal(
+    _ rules: String = feeRules, holds: [Int] = [], checked: Set<String> = [], sequence: Int = 0
+  ) throws -> Proposal {
+    let rows = rules.split(separator: "\n").flatMap { row in
+      let commas = row.count { $0 == "," }
+      return commas > 1
+        ? ["\(row)"] : ["in", "out"].map { "\(row)\(commas == 0 ? "," : ""),\($0),999999999" }
+    }
+    let text = "text,code,direction,amount_max,account\n" + rows.joined(separator: "\n")
     var basis = ProposalBasis()
+    basis.sequence = UInt64(sequence)
     basis.rules = try ProposalRule.all(in: FileInput(Array(text.utf8)), currency: "EUR")
-    basis.holds = holds.map { ProposalBasis.Hold(id: "h\($0)", amounts: [Int128($0)]) }
+    for amount in holds { basis.holds[Int128(amount)] = "h\(amount)" }
     basis.checked = checked
     return Proposal(result, basis)
   }
 
   /// The proposal as the ledger has it when it is paid.
-  func proposed(_ rules: String = feeRules, holds: [Int] = []) throws -> [Movement] {
-    let text = try proposal(rules, holds: holds).csv(against: "fees")
+  func proposed(_ rules: String = feeRules, holds: [Int] = [], checked: Set<String> = []) throws
+    -> [Movement]
+  {
+    let text = try proposal(rules, holds: holds, checked: checked).csv(against: "fees")
     var file = try PaymentFile(FileInput(text), ReadingOptions())
     return try file.next(countMax: .max).map { payment in
       let draft = try payment.draft()

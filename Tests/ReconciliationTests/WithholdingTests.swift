@@ -3,35 +3,39 @@ import PaymentFiles
 import Reconciliation
 import Testing
 
-/// An entry is proposed only under a rule or if nothing else is open, and open items hide no fee.
+/// An entry is proposed only under a rule and with proof, and open items hide no fee.
 @Suite struct WithholdingTests {
-  @Test(arguments: [1, 10], ["", "fee\ncharges\ninterest\nterminal rent"])
-  func `a shop books nothing twice, and with rules its fees at once`(dayCount: Int, rules: String)
-    throws
-  {
+  @Test(arguments: [1, 10])
+  func `a shop books nothing twice, and its fees within ten days`(dayCount: Int) throws {
+    let rules = "fee\ncharges\ninterest\nterminal rent"
     var counts = (new: 0, proposed: 0)
     for seed in seeds("SYNCPAY_SHOP_SEEDS", count: 4) {
       let shop = SeededShop(seed: seed)
       var paid: [Movement] = []
+      var new: [SeededShop.Entry] = []
       for today in stride(from: dayCount, through: SeededShop.lastDay, by: dayCount) {
         let days = today - dayCount + 1...today
-        var new = shop.bank.filter { $0.isNew && days.contains($0.day) }
-        counts.new += new.count(where: \.party.isEmpty)
+        let added = shop.bank.filter { $0.isNew && days.contains($0.day) }
+        new += added
+        counts.new += added.count(where: \.party.isEmpty)
+        // Every tenth day, the statement also has the days before. It shows that yesterday's fee
+        // was not moved, which a busy account's opening balance cannot.
+        let first = today % 10 == 0 ? max(today - 19, 1) : days.lowerBound
         let holds = shop.holds.filter { $0.days.contains(today) }.map(\.amount)
         let scene = try Scene(
-          shop.statement(days, openedOn: days.lowerBound - Int(seed % 2)),
+          shop.statement(first...today, openedOn: first - Int(seed % 2)),
           ledger: shop.ledger.filter { $0.date <= day(today) } + paid)
         for one in try scene.proposed(rules, holds: holds) {
           let place = try #require(
-            new.firstIndex { Int128($0.amount) == -one.amount },
+            new.firstIndex { Int128($0.amount) == -one.amount && day($0.day) == one.date },
             "seed \(seed), day \(today): \(one)\n\(scene.text(.table))")
           if new.remove(at: place).party.isEmpty { counts.proposed += 1 }
           paid.append(one)
         }
       }
     }
-    print("statements of \(dayCount) days, \(rules.isEmpty ? "no" : "with") rules: \(counts)")
-    #expect(rules.isEmpty || counts.proposed * 100 >= counts.new * 95)
+    print("statements of \(dayCount) days: \(counts)")
+    #expect(counts.proposed * 100 >= counts.new * 95)
   }
 
   private let fee = (20, -3, "Fee")
@@ -50,33 +54,64 @@ import Testing
     #expect(try scene.proposed().map(\.amount) == [300])
   }
 
-  @Test func `without a rule, an entry is proposed only if nothing else is open`() throws {
-    let file = statement([(3, 70, "a"), fee])
-    func why(_ scene: Scene, holds: [Int] = []) throws -> String? {
-      let proposal = try scene.proposal("", holds: holds)
-      let withheld = proposal.withheld.first { $0.amount == -300 }
-      #expect(withheld.map { $0.option == "--propose-anyway \($0.id)" } != false)
-      #expect(try scene.proposal(holds: holds).payments.map(\.amount) == [-300])
-      return withheld?.why.replacing("no rule fits it, and ", with: "")
+  @Test func `without a rule, only an entry that the user names is proposed`() throws {
+    let scene = try Scene(statement([fee]), ledger: [])
+    let withheld = try scene.proposal("").withheld
+    #expect(try scene.proposed("").isEmpty && withheld.map(\.why) == ["no rule fits it"])
+    #expect(try scene.proposed("", checked: [withheld[0].id]).map(\.amount) == [300])
+  }
+
+  @Test(arguments: [
+    ("Date,Text,Amount\n2026-01-20,Fee,-3\n", "--opening-balance and --closing-balance"),
+    (
+      "<OFX><STMTRS><STMTTRN><DTPOSTED>20260120<TRNAMT>-3<NAME>Fee</BANKTRANLIST><LEDGERBAL>"
+        + "<BALAMT>-3</LEDGERBAL></STMTRS></OFX>", "--opening-balance"
+    ),
+    ("Date,Text,Amount,Balance\n2026-01-20,Fee,-3,\n2026-01-21,x,0,-3\n", "--opening-balance"),
+    ("Date,Text,Amount,Balance\n2026-01-19,x,0,0\n2026-01-20,Fee,-3,\n", "--closing-balance"),
+  ])
+  func `an entry needs balances on both sides that add up`(file: String, options: String) throws {
+    func scene(_ opening: Int?, _ closing: Int?) throws -> Scene {
+      try Scene(files: [file], ledger: [], balances: (opening, closing))
     }
-    let paid = booked("a", 3, 70)
-    #expect(try why(Scene(file, ledger: [paid])) == nil)
-    for (other, text) in [
-      (cheque, "the ledger's cheque of 2026-01-02 is not matched"),
-      (booked("later", 40, 1), "the ledger's later of 2026-02-09 is not matched"),
-      (booked("earlier", -9, 1), "the ledger's earlier of 2025-12-22 is not matched"),
-    ] {
-      #expect(try why(Scene(file, ledger: [paid, other])) == text)
+    let withheld = try scene(nil, nil).proposal().withheld
+    #expect(withheld.map { $0.why.hasSuffix("pass " + options) } == [true], "\(withheld)")
+    #expect(try scene(0, -3).proposed().map(\.amount) == [300])
+    #expect(try scene(0, -6).proposed().isEmpty && scene(3, -3).proposed().isEmpty)
+  }
+
+  @Test(arguments: [
+    ("DEBIT", 3, false), ("FEE", 3, false), ("CREDIT", -3, false), ("DEP", -3, false),
+    ("DEBIT", -3, true), ("CREDIT", 3, true), ("INT", -3, true), ("OTHER", 3, true),
+  ])
+  func `a type in OFX must not contradict its amount`(type: String, amount: Int, fits: Bool) throws
+  {
+    let file =
+      "<OFX><STMTRS><STMTTRN><TRNTYPE>\(type)<DTPOSTED>20260120<TRNAMT>\(amount)<NAME>Fee"
+      + "</STMTTRN></STMTRS></OFX>"
+    let scene = try Scene(files: [file], ledger: [], balances: (0, amount))
+    #expect(try scene.proposed().count == (fits ? 1 : 0))
+  }
+
+  @Test(arguments: [(1, 0), (3, 0), (1, -800), (3, -800)], [false, true])
+  func `a second run does not propose an entry that was named`(
+    statement given: (date: Int, opening: Int), isEdited: Bool
+  ) throws {
+    let (date, opening) = given
+    let file = statement(opening: opening, [(date, -800, "Lease 4711")])
+    var ledger = [booked("october", -28, -800, "Lease 4711"), booked("capital", -40, 800)]
+    let id = try Scene(file, ledger: ledger).bankID("Lease 4711")
+    for _ in 0..<3 {
+      ledger += try Scene(file, ledger: ledger).proposed("lease", checked: [id])
+      if isEdited { ledger[ledger.count - 1].reference = "Rent" }
     }
-    #expect(try why(Scene(file, ledger: [paid, cheque], decided: ",cheque,lost")) != nil)
-    #expect(try why(Scene(file, ledger: [paid]), holds: [9]) == "the hold h9 is open")
-    #expect(
-      try why(Scene(file, ledger: [paid], opening: 1)) == "the opening balances differ by 1.00")
-    let bare = "Date,Text,Amount\n2026-01-03,a,70\n2026-01-20,Fee,-3\n"
-    #expect(try why(Scene(bare, ledger: [paid])) == "its file has no opening balance")
-    let short = try Scene(
-      statement([(3, 69, "INV-17"), fee]), ledger: [booked("a", 3, 70, "INV-17")])
-    #expect(try why(short) == "the ledger's a of 2026-01-03 is not matched")
+    #expect(ledger.count == 3)
+  }
+
+  @Test func `an old receipt and cheque of one amount may both be in transit`() throws {
+    let ledger = [booked("rent", -8, 1200), booked("cheque", -8, -1200)]
+    let scene = try Scene(statement([(3, 1200, "Deposit")]), ledger: ledger)
+    #expect(try scene.proposal("deposit").withheld.map(\.why) == ["the ledger may have it as rent"])
   }
 
   @Test func `a rule books nothing whose amount is open in the ledger`() throws {
@@ -102,10 +137,11 @@ import Testing
 
   @Test func `balances that agree are not moved apart`() throws {
     let scene = try Scene(statement([(3, 70, "a"), (9, 25, "b")]), ledger: [], opening: 95)
-    #expect(try scene.proposed().isEmpty)
-    #expect(try Scene(statement([(3, 7, "a"), (9, -7, "b")]), ledger: []).proposed().count == 2)
+    #expect(try scene.proposed("a\nb").isEmpty)
+    #expect(
+      try Scene(statement([(3, 7, "a"), (9, -7, "b")]), ledger: []).proposed("a\nb").count == 2)
     let returned = try Scene(statement([fee, (21, 3, "Returned")]), ledger: [], opening: 0)
-    #expect(try returned.proposed(holds: [1]).isEmpty)
+    #expect(try returned.proposed().isEmpty)
   }
 
   @Test func `open items are listed until they clear, and a cleared entry matches no new one`()
@@ -149,19 +185,10 @@ import Testing
       booked("a", 8, 300), booked("b", 8, 200), booked("c", 8, -500), booked("d", 9, -20),
     ]
     let file = statement(days: 9...9, [(9, -20, "paper"), (9, -500, "transfer"), (9, -3, "x")])
-    #expect(try Scene(file, ledger: ledger).proposed("").map(\.amount) == [300])
+    #expect(try Scene(file, ledger: ledger).proposed("transfer\nx").map(\.amount) == [300])
   }
 
-  @Test func `a second fee is new although another payment of the day is in transit`() throws {
-    var ledger = [booked("rent", 9, -100), booked("late", 9, -77)]
-    ledger += try Scene(
-      statement(days: 9...9, [(9, -5, "fee"), (9, -100, "rent")]), ledger: ledger
-    ).proposed()
-    let second = statement(days: 9...9, opening: -105, [(9, -5, "fee")])
-    #expect(try Scene(second, ledger: ledger).proposed().map(\.amount) == [500])
-  }
-
-  @Test func `a CSV file is proposed only if an option or a match confirms its signs`() throws {
+  @Test func `a CSV file is proposed only if an option states its signs`() throws {
     let rules = "shop\nairline\npaid\ndiner\nfee\npaper"
     let card =
       "Date,Text,Amount\n2026-01-13,Shop,45\n2026-01-15,Airline,320\n2026-01-20,Paid,-200\n"
@@ -172,12 +199,14 @@ import Testing
     for file in [card, owed, running, "Date,Text,Debit,Credit\n2026-01-13,Shop,45,\n"] {
       #expect(try Scene(file, ledger: [], signs: nil).proposed(rules).isEmpty)
     }
-    #expect(try Scene(card, ledger: [booked("a", 13, 45)], signs: nil).proposed(rules).count == 2)
-    let refunded = card + "2026-01-21,Shop,-45\n"
-    #expect(try Scene(refunded, ledger: [booked("a", 18, -45)], signs: nil).proposed(rules).isEmpty)
-    #expect(try Scene(owed, ledger: [], signs: .reversed).proposed("").first?.amount == 4500)
+    let sides = "Date,Text,Debit,Credit,Balance\n2026-01-13,Shop,45,,-45\n2026-01-14,Fee,,5,-40\n"
+    for (file, amount) in [(owed, 45), (sides, -45)] {
+      let matched = try Scene(file, ledger: [booked("a", 13, amount)], signs: nil)
+      let withheld = try matched.proposal(rules).withheld
+      #expect(withheld.map { $0.why.hasSuffix("--signs") && $0.option == nil } == [true])
+    }
+    #expect(try Scene(owed, ledger: [], signs: .reversed).proposed(rules).first?.amount == 4500)
     #expect(try Scene(running, ledger: []).proposed(rules).map(\.amount) == [1000, 1500])
-    let sides = "Date,Text,Debit,Credit,Balance\n2026-01-13,Shop,45,,-45\n2026-01-14,x,,5,-40\n"
-    #expect(try Scene(sides, ledger: [], signs: nil).proposed("").count == 2)
+    #expect(try Scene(sides, ledger: []).proposed(rules).count == 2)
   }
 }

@@ -83,15 +83,29 @@ import Testing
     }
   }
 
-  @Test func `a new cluster waits for its last member before it writes a level`() throws {
+  @Test func `a new cluster logs its level before its first payment, with only a majority`() throws
+  {
     let fresh = SimulatedReplicas(count: 3, seed: 4)
     fresh.heal()
     fresh.isolate(NodeID(3))
+    let tokens = [1, 2].map { fresh.submit(draft(UInt64($0)), at: NodeID($0)) }
+    #expect(fresh.isPending(draft(1).id, at: NodeID(1)))
     fresh.run(ticks: 300)
-    #expect(fresh.boxes[try #require(fresh.leader)]!.replica.logLevel == 1)
-    fresh.heal()
-    fresh.run(ticks: 200)
-    #expect(fresh.ids.allSatisfy { fresh.boxes[$0]!.replica.appliedLevel == Self.new })
+    #expect(tokens.allSatisfy { fresh.settled[$0]?.isApplied == true })
+    let first = fresh.disks[try #require(fresh.leader)]!.written.first { $0.header.count > 0 }
+    #expect(first?.raisedLevel == Self.new)
+  }
+
+  @Test func `a peer below the base level is refused, also while the log has no level`() {
+    let fresh = SimulatedReplicas(count: 3, seed: 4)
+    func admission(_ level: Int64) -> PeerAdmission {
+      fresh.boxes[NodeID(1)]!.replica.admission(of: NodeID(2), PeerIdentity(featureLevel: level))
+    }
+    #expect(admission(FeatureLevel.base - 1) == .refused(.versionTooOld))
+    #expect(admission(FeatureLevel.base) == .admitted)
+    for refusal in [PeerRefusal.versionTooOld, .noCommonVersion] {
+      #expect(refusal.finding.contains("stop all nodes"))
+    }
   }
 
   @Test func `a follower that is restarted in an idle cluster takes payments`() {

@@ -204,66 +204,24 @@ import Testing
   private static let shopPays = OperatorRequest.changeAccess(
     .setRules(principal: "shop", [AccessRule(.pay)]), requester: "")
 
-  /// Nodes of this version, with a log that nodes of the first level have begun.
-  private func clusterOfFirstLevel() -> SimulatedReplicas {
-    let cluster = cluster(spare: 0) { $0.features.level = 1 }
-    cluster.adjust = { _ in }
-    for node in cluster.ids {
-      cluster.crash(node)
-      cluster.start(node)
-    }
-    cluster.heal()
-    cluster.run(ticks: 200)
-    return cluster
-  }
-
-  @Test func `the first access rule raises the feature level, once`() {
-    let cluster = clusterOfFirstLevel()
+  @Test func `an access rule applies on all nodes, and an invalid change is refused`() {
+    let cluster = cluster(spare: 0)
     let leader = cluster.leader!
-    func level(_ node: NodeID) -> Int64 {
-      cluster.boxes[node]!.replica.state.cluster.policy[.featureLevel]
-    }
-    #expect(level(leader) == 1)
-    let noted = cluster.boxes[leader]!.replica.state.counts.noted
-    for _ in 0..<2 {
-      guard case .done = cluster.administer(Self.shopPays, at: leader) else {
-        Issue.record("\(cluster.operatorAnswers)")
-        return
-      }
+    guard case .done = cluster.administer(Self.shopPays, at: leader) else {
+      Issue.record("\(cluster.operatorAnswers)")
+      return
     }
     cluster.run(ticks: 50)
     for node in cluster.ids {
-      #expect(level(node) == 2)
-      #expect(cluster.boxes[node]!.replica.state.counts.noted == noted + 3)
       let access = cluster.boxes[node]!.replica.state.cluster.access
       #expect(access.rules == ["shop": [AccessRule(.pay)]])
     }
-    // Only a request that needs it may raise the level.
+    // The level has a request of its own.
     #expect(
       cluster.administer(.setPolicy(.featureLevel, to: 1), at: leader) == .refused(.valueInvalid))
     #expect(
       cluster.administer(.changeAccess(.removeKey(7), requester: ""), at: leader)
         == .refused(.accessInvalid))
-  }
-
-  @Test func `no access rule is written while a member runs an older version`() {
-    let cluster = clusterOfFirstLevel()
-    let leader = cluster.leader!
-    let other = cluster.ids.first { $0 != leader }!
-    cluster.feed(.peerConnected(other, PeerIdentity(featureLevel: 1)), to: leader)
-    let shortfall = LevelShortfall(needed: 2, member: other, announced: 1)
-    #expect(cluster.administer(Self.shopPays, at: leader) == .notUpgraded(shortfall))
-    cluster.feed(.peerConnected(other, PeerIdentity()), to: leader)
-    guard case .done = cluster.administer(Self.shopPays, at: leader) else {
-      Issue.record("\(cluster.operatorAnswers)")
-      return
-    }
-    // From now on a node with the older version is refused, with the reason.
-    func admission(_ identity: PeerIdentity) -> PeerAdmission {
-      cluster.boxes[leader]!.replica.admission(of: other, identity)
-    }
-    #expect(admission(PeerIdentity(featureLevel: 1)) == .refused(.versionTooOld))
-    #expect(admission(PeerIdentity()) == .admitted)
   }
 
   @Test func `a policy value applies on all nodes and to the leader's batches`() {

@@ -65,22 +65,8 @@ import Testing
     }
   }
 
-  @Test func `a connection of version 11 carries only what that version has`() {
-    // There a request has a form from 1 to 9, and a result a number from 0 to 18.
-    func isOf11(_ frame: [UInt8]) -> Bool {
-      frame[0] == 17 ? frame[9] <= 9 : frame[0] != 18 || frame[9] <= 18
-    }
-    var opener = BatchOpener()
-    #expect(Self.messages.count { !isOf11(Self.frame($0)) } == 4)
-    for message in Self.messages {
-      let frame = Self.frame(message)
-      let isRead = (try? PeerFrame.decode(frame.span.bytes, opener: &opener, version: 11)) != nil
-      let sent = message.expressed(in: 11).map(Self.frame)
-      #expect(isRead == isOf11(frame) && (sent == frame) == isOf11(frame), "\(message)")
-      #expect(sent.map(isOf11) ?? true, "\(message)")
-      #expect(message.expressed(in: 12).map(Self.frame) == frame)
-      if case .operatorResponse = message { #expect(sent != nil, "every request is answered") }
-    }
+  @Test func `a refusal keeps the number that the last release gives it`() {
+    #expect(OperatorRefusal.allCases.map(\.rawValue) == Array(1...15) + [17, 18])
   }
 
   @Test func `reads and digests survive encoding and decoding`() throws {

@@ -54,6 +54,26 @@ import Testing
     #expect("\(effects)".contains("rejected"))
   }
 
+  @Test func `a read waits until a hash proves that the applied log is the leader's`() throws {
+    let cluster = SimulatedReplicas(count: 3, seed: 5)
+    cluster.heal()
+    let leader = try #require(cluster.runUntilLed())
+    cluster.run(ticks: 300)
+    let id = try #require(cluster.ids.first { $0 != leader })
+    let node = try #require(cluster.boxes[id])
+    cluster.isolate(id)
+    _ = cluster.read(at: id)
+    node.replica.reads.giveUp(askedUpTo: .max)
+    node.replica.reads.confirm(node.replica.reads.ask(tick: 0), index: node.replica.raft.commit)
+    node.replica.match.forget(leader)
+    var effects: [ReplicaEffect] = []
+    node.replica.answerReads(into: &effects)
+    #expect(effects.isEmpty)
+    node.replica.noteMatch(through: node.replica.state.last.index)
+    node.replica.answerReads(into: &effects)
+    #expect("\(effects)".contains("granted"))
+  }
+
   /// A restored leader may confirm reads of a node with the abandoned history, which is elected
   /// next.
   @Test func `a read that one leader has confirmed is not answered under another`() throws {

@@ -180,15 +180,6 @@ import Testing
       #expect(bytes.count <= PeerFrame.greetingByteCountMax)
       for end in 0..<bytes.count {
         if case .refusal = frame, end == 2 { continue }  // The proof in a refusal is optional.
-        if case .greeting = frame, end == bytes.count - 2 {
-          // The first version had no feature level.
-          guard
-            case .greeting(let older) = try PeerFrame.decodeGreeting(
-              Array(bytes[..<end]).span.bytes)
-          else { throw PeerFrameError.notAGreeting }
-          #expect(older.identity.featureLevel == 1)
-          continue
-        }
         #expect(throws: PeerFrameError.self) {
           try PeerFrame.decodeGreeting(Array(bytes[..<end]).span.bytes)
         }

@@ -343,7 +343,12 @@ final class SimulatedReplicas {
   func runUntilLed(ticksMax: Int = 500) -> NodeID? {
     for _ in 0..<ticksMax {
       tick()
-      if let leader, boxes[leader]!.replica.isRouteKnown { return leader }
+      guard let leader, boxes[leader]!.replica.isRouteKnown else { continue }
+      // Until a node has applied the log's level, it holds payments back.
+      let isReady = boxes.values.allSatisfy {
+        $0.replica.raft.leader != leader || $0.replica.appliedLevel >= FeatureLevel.base
+      }
+      if isReady { return leader }
     }
     return nil
   }

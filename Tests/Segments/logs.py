@@ -11,7 +11,7 @@ import subprocess
 from decimal import Decimal
 
 import httpx
-from Applications.conftest import BIN, eventually, run
+from Applications.conftest import BIN, eventually, named, run
 
 AUDIT = f"{BIN}/syncpay-audit"
 HEAD, ACCOUNT, STEPS, ID = 1, 2, 3, 4
@@ -38,7 +38,8 @@ class Trader:
     def send(self, *operations):
         self.count += 1
         url = self.urls[self.count % len(self.urls)]
-        answers = self.http.post(url + "/v1/operations", json=operations).raise_for_status().json()
+        answers = self.http.post(url + "/v1/operations", json=list(map(named, operations)))
+        answers = answers.raise_for_status().json()
         for answer in answers:
             self.answers.setdefault(answer["transaction_id"], answer)
         return answers
@@ -219,8 +220,8 @@ def forge(name, source, copy, answers):
         at = next(end + 1 for end in range(2, len(facts)) if facts[end] < 128)
         count, eras, books, rules = facts[0], facts[1:at], facts[at : at + 5], facts[at + 5 :]
         assert count > 127 and count & 0x20 and eras[0] == 0 and books[:2] == b"\0\1"
-        # One more rule: accounts.overdraft, number 9, is 0. Or no day is closed.
-        start = [count + 1, *eras, *books, 9, 0, 0] if name == "rule" else [count - 128, *eras]
+        # One more rule: holds.open_max, number 12, is 0. Or no day is closed.
+        start = [count + 1, *eras, *books, 12, 0, 0] if name == "rule" else [count - 128, *eras]
         claims.items[1] = HEAD, bytes(start) + rules
         words = "other rules"
     elif name == "hold_unknown":

@@ -179,6 +179,7 @@ def test_duckdb_reads_every_value_exactly(made, command, tmp_path):
     own = {"format", "file", "sha256", "last_time", "events_left_out", "zone"}
     own |= {"signs", "asserted_through"}  # These concern hledger journals.
     assert all(manifest[key] == other[key] for key in set(other) - own)
+    assert not any(path.stat().st_mode & 0o027 for path in out.rglob("*.*") if path.is_file())
     files = {str(path.relative_to(out)): path.read_bytes() for path in out.rglob("*.parquet")}
     assert {file["file"]: file["sha256"] for file in manifest["files"]} == {
         name: hashlib.sha256(data).hexdigest() for name, data in files.items()

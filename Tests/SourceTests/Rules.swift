@@ -21,7 +21,7 @@ enum Rules {
 
   static func reach(_ file: SourceFile) -> Reach {
     switch (file.folder, file.target) {
-    case (_, "HostLibraries"), (_, "NodeRuntime"): .host
+    case (_, "NodeRuntime"): .host
     case (_, "CommitPlugin"), (_, "EmbeddingPlugin"), (_, "NodeCommand"), (_, "Fuzzing"): .program
     case ("Base", _), ("Core", _), ("Accounting", _): .nothing
     case (_, "Reports"), (_, "Telemetry"), (_, "LedgerModel"): .nothing

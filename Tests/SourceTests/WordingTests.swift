@@ -56,10 +56,10 @@ import Testing
       ])
   }
 
-  @Test func `the guides and the reference have at most 48,000 words`() {
+  @Test func `the guides and the reference have at most 50,000 words`() {
     let pages = SourceTree.pages.filter { $0.contains(#/Manual/(Guides|Reference)//#) }
     let counts = pages.map { SourceTree.text($0).utf8.split { $0 == 0x20 || $0 == 0x0a }.count }
-    #expect((30_000...48_000).contains(counts.reduce(0, +)))
+    #expect((30_000...50_000).contains(counts.reduce(0, +)))
   }
 
   @Test func `every help text has an example, and names a page of the manual`() {

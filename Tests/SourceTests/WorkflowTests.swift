@@ -22,14 +22,7 @@ import Testing
   @Test func `a release waits for the checks of compatibility and installation`() throws {
     let workflow = SourceTree.text(".github/workflows/release.yml")
     let groups = try words(#/group: \[([^\]]+)\]/#, in: workflow)
-    #expect(groups.isSuperset(of: ["upgrade", "released", "applications", "install"]))
+    #expect(groups.isSuperset(of: ["upgrade", "applications", "install"]))
     #expect(try words(#/release:\s+needs: \[([^\]]+)\]/#, in: workflow).contains("slow"))
-  }
-
-  @Test func `the upgrade test starts from every release of segment format 2`() throws {
-    let names = try FileManager.default.contentsOfDirectory(
-      atPath: SourceTree.root + "/data/released")
-    let releases = Set(names.filter { $0.hasSuffix(".txt") }.map { String($0.dropLast(4)) })
-    #expect(try words(#/for commit in ([^;]+);/#, in: script) == releases.subtracting(["c65e216"]))
   }
 }

@@ -16,7 +16,7 @@ private func data(_ path: String) -> String {
     }
     #expect(payments.count > 10 && payments.allSatisfy { $0.minorUnits > 0 })
     let receiver = try #require(payments.first { $0.isApplied })
-    let expected = payments.reduce(Int64(0)) { sum, payment in
+    let expected = payments.reduce(Int128(0)) { sum, payment in
       let counts =
         payment.isApplied && payment.receiver == receiver.receiver
         && payment.currency == receiver.currency

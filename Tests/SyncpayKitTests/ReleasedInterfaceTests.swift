@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// A program that was written against a release of a library still compiles. `data/released` has
-/// the public declarations and conformances of each: `COMMIT.api` and `COMMIT.client-api`.
+/// A program that was written against the last release of a library still compiles. `data/released`
+/// has its public declarations and conformances: `COMMIT.api` and `COMMIT.client-api`.
 @Suite struct ReleasedInterfaceTests {
   private struct SymbolGraph: Decodable {
     struct Symbol: Decodable {
@@ -45,18 +45,24 @@ import Testing
 
   /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`.
   @Test(arguments: [("SyncpayKit", "api"), ("SyncpayClient", "client-api")])
-  func `every public declaration of every release is still there`(module: String, ending: String)
-    throws
-  {
+  func `every declaration of the last release is there, or mentioned in Upgrading`(
+    module: String, ending: String
+  ) throws {
     let lines = try offered(by: module)
     let files = try FileManager.default.contentsOfDirectory(
       at: repository.appending(path: "data/released"), includingPropertiesForKeys: nil
     ).filter { $0.pathExtension == ending }
-    #expect(!files.isEmpty)
-    for file in files {
-      let released = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
-      #expect(released.filter { !lines.contains(String($0)) } == [], "\(file.lastPathComponent)")
-    }
+    try #require(files.count == 1)
+    let released = try String(contentsOf: files[0], encoding: .utf8).split(separator: "\n")
+    let check = Process()
+    let output = Pipe()
+    check.executableURL = repository.appending(path: "tools/checks/gone_names.py")
+    check.arguments = released.map(String.init).filter { !lines.contains($0) }
+    check.standardOutput = output
+    try check.run()
+    let gone = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+    check.waitUntilExit()
+    #expect(check.terminationStatus == 0 && gone == "")
     guard let path = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"] else { return }
     try lines.sorted().map { $0 + "\n" }.joined()
       .write(toFile: "\(path).\(ending)", atomically: true, encoding: .utf8)

@@ -13,16 +13,18 @@ RUN /source/tools/install.sh /out && strip /out/bin/* \
 FROM ${PROGRAMS} AS programs
 
 FROM ${BASE}
-# The index by date needs SQLite, and the zone of the books tzdata. A bucket needs expat and the
-# certificates, and a relay to PostgreSQL needs psql.
-ARG PACKAGES="libsqlite3-0 tzdata libexpat1 ca-certificates postgresql-client"
+# The zone of the books needs tzdata, a bucket the certificates, and a relay to PostgreSQL psql.
+ARG PACKAGES="tzdata ca-certificates postgresql-client"
 RUN dpkg -s ${PACKAGES} >/dev/null 2>&1 \
  || { apt-get update && apt-get install -y --no-install-recommends ${PACKAGES} \
       && rm -rf /var/lib/apt/lists/*; }
+# The settings of `syncpay cluster init` go into /etc/syncpay, and name a socket in /run/syncpay.
 RUN useradd --uid 10001 --user-group --no-log-init --home-dir /var/lib/syncpay syncpay \
- && install -d -o syncpay -g syncpay -m 750 /var/lib/syncpay
+ && install -d -o syncpay -g syncpay -m 750 /var/lib/syncpay \
+ && install -d -o syncpay -g syncpay -m 755 /etc/syncpay \
+ && ln -s /var/lib/syncpay /run/syncpay
 COPY --from=programs /out/ /usr/
-COPY configs/docker/syncpayd.json /etc/syncpay/
+COPY --chown=10001:10001 configs/docker/syncpayd.json /etc/syncpay/
 USER 10001:10001
 WORKDIR /var/lib/syncpay
 VOLUME /var/lib/syncpay

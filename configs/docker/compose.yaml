@@ -1,5 +1,6 @@
-# Three nodes with TLS between them, and Prometheus: docker compose -f configs/docker/compose.yaml up
-# The API has no authentication, so its ports are published on this host's loopback interface only.
+# Three nodes with TLS and required authentication, and Prometheus. In the root of the repository:
+#   syncpay cluster init configs/docker/syncpay --host node1 --host node2 --host node3 --service 127.0.0.1
+#   docker compose -f configs/docker/compose.yaml up
 name: syncpay
 
 x-node: &node
@@ -10,61 +11,81 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 90s
-  depends_on: {certificates: {condition: service_completed_successfully}}
+  depends_on: {settings: {condition: service_completed_successfully}}
 
 x-settings: &settings
-  SYNCPAY_CLUSTER_MEMBERS: 1=node1:6001,2=node2:6001,3=node3:6001
+  SYNCPAY_NODE_DATA_DIRECTORY: /var/lib/syncpay/data
+  SYNCPAY_LOG_FORMAT: json
   # After the first start: echo MAY_FOUND=false > configs/docker/.env
   SYNCPAY_CLUSTER_MAY_FOUND: ${MAY_FOUND:-true}
-  SYNCPAY_CLUSTER_BIND_HOST: 0.0.0.0
-  SYNCPAY_PEER_CERTIFICATE: /etc/syncpay/tls/node.crt
-  SYNCPAY_PEER_KEY: /etc/syncpay/tls/node.key
-  SYNCPAY_PEER_CA: /etc/syncpay/tls/peer-ca.crt
+
+x-task: &task
+  image: syncpay
+  user: "0:0"
+  network_mode: none
+  healthcheck: {disable: true}
+
+x-given: &given {type: bind, read_only: true, bind: {create_host_path: false}}
 
 services:
-  # Makes the authority once, and new certificates at each "up". A node gets only its own key.
-  certificates:
-    image: syncpay
+  # Copies each node's files into a volume that only this node reads.
+  settings:
+    <<: *task
     build: {context: ../.., dockerfile: configs/docker/Dockerfile}
-    user: "0:0"
-    network_mode: none
-    healthcheck: {disable: true}
-    volumes: ["authority:/authority", "tls1:/tls1", "tls2:/tls2", "tls3:/tls3"]
+    volumes:
+      - {<<: *given, source: ./syncpay/node1, target: /given/1}
+      - {<<: *given, source: ./syncpay/node2, target: /given/2}
+      - {<<: *given, source: ./syncpay/node3, target: /given/3}
+      - {<<: *given, source: ./syncpay/operator/client-ca.crt, target: /given/client-ca.crt}
+      - settings1:/settings1
+      - settings2:/settings2
+      - settings3:/settings3
+      - monitor:/monitor
     command:
       - sh
       - -ec
       - |
-        cd /authority
-        [ -e peer-ca.crt ] || syncpay pki init .
-        rm -f node*
-        for n in 1 2 3; do
-          syncpay pki issue . $$n
-          install -o 10001 -m 400 node$$n.key /tls$$n/node.key
-          install -m 444 node$$n.crt /tls$$n/node.crt
-          install -m 444 peer-ca.crt /tls$$n
-        done
+        for n in 1 2 3; do install -o 10001 -m 400 /given/$$n/* /settings$$n; done
+        install -m 444 /given/client-ca.crt /monitor
+  # Creates the key with which Prometheus reads the metrics, once.
+  monitor-key:
+    <<: *task
+    pull_policy: never
+    depends_on: {node1: {condition: service_healthy}}
+    environment: {SYNCPAY_NODES: "unix:/var/lib/syncpay/admin.sock"}
+    volumes: ["data1:/var/lib/syncpay", "monitor:/monitor"]
+    command:
+      - sh
+      - -ec
+      - |
+        [ ! -s /monitor/key ] || exit 0
+        syncpay access set prometheus metrics --timeout 60
+        install -o 65534 -m 400 /dev/null /monitor/key
+        syncpay keys create prometheus --timeout 60 > /monitor/key
   node1:
     <<: *node
-    environment: {<<: *settings, SYNCPAY_NODE_ID: 1, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5001"}
+    environment: {<<: *settings, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5001"}
     ports: ["127.0.0.1:5001:5001"]
-    volumes: ["data1:/var/lib/syncpay", "tls1:/etc/syncpay/tls:ro"]
+    volumes: ["data1:/var/lib/syncpay", "settings1:/etc/syncpay:ro"]
   node2:
     <<: *node
-    environment: {<<: *settings, SYNCPAY_NODE_ID: 2, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5002"}
+    environment: {<<: *settings, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5002"}
     ports: ["127.0.0.1:5002:5001"]
-    volumes: ["data2:/var/lib/syncpay", "tls2:/etc/syncpay/tls:ro"]
+    volumes: ["data2:/var/lib/syncpay", "settings2:/etc/syncpay:ro"]
   node3:
     <<: *node
-    environment: {<<: *settings, SYNCPAY_NODE_ID: 3, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5003"}
+    environment: {<<: *settings, SYNCPAY_HTTP_ADVERTISE: "127.0.0.1:5003"}
     ports: ["127.0.0.1:5003:5001"]
-    volumes: ["data3:/var/lib/syncpay", "tls3:/etc/syncpay/tls:ro"]
+    volumes: ["data3:/var/lib/syncpay", "settings3:/etc/syncpay:ro"]
   prometheus:
     image: docker.io/prom/prometheus:v2.53.0
     restart: unless-stopped
+    depends_on: {monitor-key: {condition: service_completed_successfully}}
     ports: ["127.0.0.1:9090:9090"]
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ../prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - monitor:/etc/prometheus/monitor:ro
       - prometheus:/prometheus
 
-volumes: {authority: {}, tls1: {}, tls2: {}, tls3: {}, data1: {}, data2: {}, data3: {}, prometheus: {}}
+volumes: {settings1: {}, settings2: {}, settings3: {}, data1: {}, data2: {}, data3: {}, monitor: {}, prometheus: {}}

@@ -235,8 +235,12 @@ class Node:
             for m in sorted(known)]
         return {
             "node": {"id": self.n, "data_directory": self.data},
-            "cluster": {"name": "chaos", "members": members, "join": self.n > FIRST},
-            "http": {"host": network.address(self.n), "port": HTTP},
+            # The stories pay between opened accounts and others.
+            "cluster": {
+                "name": "chaos", "members": members, "join": self.n > FIRST,
+                "first_rules": "lenient",
+            },
+            "http": {"host": network.address(self.n), "port": HTTP, "authentication": "off"},
             "peer": self.chaos.certificates.settings(self.n),
             "payment": {"amount_max_by_currency": ["ETH=1000000000000"]},
             "segment": {"bytes_max": rng.choice([65_536, 1 << 20, 8 << 20])},

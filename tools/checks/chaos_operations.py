@@ -148,7 +148,7 @@ class Customer:
         self.note(top_up, "bank", self.wallet, 9)
         hold = self.make(payment(self.wallet, self.shop, 5) | {"type": "hold"})
         adjust = {"type": "adjust_hold", "hold": hold}
-        state = {"type": "change_account", "account": self.wallet}
+        state = {"type": "change_account", "account": self.wallet, "currency": "USD"}
         self.make(adjust | {"amount": 10}, "insufficient_funds")
         self.make(adjust | {"amount": 8, "timeout_seconds": 86_400})
         self.make(state | {"state": "receive_only"})
@@ -166,7 +166,7 @@ class Customer:
 
     def use_limit(self) -> None:
         """Forces a hold past a spending limit, annotates it, and removes the limit again."""
-        change = {"type": "change_account", "account": self.shop}
+        change = {"type": "change_account", "account": self.shop, "currency": "USD"}
         held = payment(self.shop, self.fees, 5) | {"type": "hold"}
         limit = change | {"spending_limit": {"amount": 4, "per": "day"}}
         # Each rejected amount exceeds the whole limit, so that midnight changes no outcome.

@@ -19,8 +19,8 @@ trap cleanup EXIT
 
 members='["1=127.0.0.1:6101", "2=127.0.0.1:6102", "3=127.0.0.1:6103"]'
 for node in 1 2 3; do
-  printf '{"node": {"id": %s, "data_directory": "%s"}, "cluster": {"name": "sample", "members": %s},
-    "http": {"port": %s}}' "$node" "$work/node$node" "$members" "510$node" >"$work/node$node.json"
+  printf '{"node": {"id": %s, "data_directory": "%s"}, "cluster": {"name": "sample", "members": %s,
+    "first_rules": "lenient"}, "http": {"port": %s}}' "$node" "$work/node$node" "$members" "510$node" >"$work/node$node.json"
 done
 
 # start NODE [ARGUMENT...]: starts a node. Node 2 has a system clock that is 250 ms ahead and runs

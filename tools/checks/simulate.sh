@@ -31,7 +31,7 @@ for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplicat
   dated-into-closed-day \
   damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
   down-member-counted level-not-awaited second-ledger \
-  equal-index-trusted retry-confirmed-alone restore-mark-ignored outdated-node-votes \
+  retry-confirmed-alone restore-mark-ignored outdated-node-votes \
   stalled-leader-stays slow-leader-resigns votes-split backlog-repeated bytes-unlimited \
   late-leader-stays election-hurried hung-node-campaigns slow-start-remembered idle-leader-followed \
   digests-ignored unproven-append-ignored mark-committed-by-index; do

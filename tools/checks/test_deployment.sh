@@ -20,7 +20,7 @@ if [ "${1:-}" = --slow ]; then
     say "test_deployment: making a Debian root file system in $home/debian"
     rm -rf --one-file-system "$home"/debian{,.partial}
     unshare --mount debootstrap --variant=minbase \
-      --include=systemd,adduser,libsqlite3-0,tzdata,libexpat1,ca-certificates,python3-venv,postgresql-client \
+      --include=systemd,adduser,tzdata,ca-certificates,python3-venv,postgresql-client \
       bookworm "$home/debian.partial" >"$home/debootstrap.log"
     # Its hosts have no network, so apt must know no package that ours recommends.
     rm -f "$home"/debian.partial/var/lib/apt/lists/*_*

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Uses the committed state as a new user would, from a git URL and in a temporary directory:
 # tools/install.sh, the demo in an empty directory, and a package that reads a log with SyncpayKit.
-# Builds from nothing, twice.
+# It also runs the packaged programs in a Debian 13 root. Builds from nothing, twice, and needs root.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -16,6 +16,8 @@ git push --quiet "$url" HEAD:refs/heads/main HEAD:refs/tags/999.0.0
 
 git clone --quiet "$url" "$scratch/clone"
 "$scratch/clone/tools/install.sh" "$scratch/prefix"
+SYNCPAY_BIN=$scratch/prefix/bin "$scratch/clone/tools/package.sh" "$scratch/packages"
+tools/checks/test_debian_13.sh "$scratch"/packages/*.deb
 rm -rf "$scratch/clone"
 mkdir "$scratch/empty"
 env -i -C "$scratch/empty" "PATH=$scratch/prefix/bin" syncpay demo quick
@@ -33,7 +35,7 @@ SWIFT
 cat >"$scratch/reader/Sources/reader/main.swift" <<'SWIFT'
 import SyncpayKit
 
-var cents: Int64 = 0
+var cents: Int128 = 0
 try PaymentLog(directories: [CommandLine.arguments[1]]).forEachPayment { payment in
   if payment.isApplied, payment.receiver == "dave" { cents += payment.minorUnits }
   return true

@@ -70,7 +70,11 @@ class Node(chaos.Node):  # type: ignore[misc]
         return {
             "node": {"id": self.n, "data_directory": self.data},
             "cluster": {"name": "chaos", "members": members, "join": self.n not in FOUNDERS},
-            "http": {"host": self.chaos.network.address(self.n), "port": chaos.HTTP},
+            "http": {
+                "host": self.chaos.network.address(self.n),
+                "port": chaos.HTTP,
+                "authentication": "off",
+            },
             "peer": self.chaos.certificates.settings(self.n),
             "segment": {"bytes_max": 65_536},
             "ledger": {"payments_in_memory": 1000},
@@ -88,7 +92,7 @@ class Node(chaos.Node):  # type: ignore[misc]
             return {}
 
     def levels(self) -> tuple[int, int]:
-        """The feature levels of the log and of the node's version, as every release gives them."""
+        """The feature levels of the log and of the node's version."""
         rules = self.chaos.wait_for(
             f"{self.name} lists the rules",
             lambda: self.read("/v1/policy?consistency=linearizable").get("policy"),

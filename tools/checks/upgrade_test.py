@@ -38,47 +38,8 @@ def finalize_names_an_old_member(cluster: Cluster) -> None:
     for node in cluster.running():
         done = cluster.ask_at(node, "cluster", "finalize")
         reasons = [f"{name} has level {cluster.old_level}" for name in old]
-        # Nodes take requests to raise the level from level 3 on.
-        if node.name in old and cluster.old_level < 3:
-            reasons = [f"{node.url} runs an earlier version"]
         is_named = any(reason in done.stderr for reason in reasons)
         require(done.returncode == 1 and is_named, f"finalize at {node.name}: {done}")
-
-
-def add_with_a_long_address(cluster: Cluster, node: Node) -> subprocess.CompletedProcess[str]:
-    """Asks a node to add a learner whose address needs level 4, and is no valid host name."""
-    return cluster.ask_at(node, "members", "add", "9", "--peer", "x" * 253 + ":6009")
-
-
-def a_long_address_is_refused(cluster: Cluster) -> None:
-    """No node logs an address that an old member could not read."""
-    if cluster.old_level >= 4:
-        return
-    for node in cluster.running():
-        done = add_with_a_long_address(cluster, node)
-        # An old node refuses the text itself.
-        is_named = node.programs == cluster.old or f"has level {cluster.old_level}" in done.stderr
-        require(done.returncode == 1 and is_named, f"add at {node.name}: {done}")
-
-
-def a_long_address_is_logged(cluster: Cluster) -> None:
-    """A member with such an address can be added and removed."""
-    node = cluster.nodes[1]
-    done = add_with_a_long_address(cluster, node)
-    require(done.returncode == 0, f"members add: {done}")
-    done = cluster.ask_at(node, "members", "remove", "9")
-    require(done.returncode == 0, f"members remove: {done}")
-
-
-def an_account_is_refused(cluster: Cluster) -> None:
-    """No node logs an operation that an old member could not apply."""
-    if cluster.old_level >= 4:
-        return
-    for node in cluster.running():
-        done = cluster.ask_at(node, "accounts", "open", "early", "--floor", "0")
-        # An old node does not have the route.
-        is_named = node.programs == cluster.old or f"has level {cluster.old_level}" in done.stderr
-        require(done.returncode != 0 and is_named, f"accounts open at {node.name}: {done}")
 
 
 def a_floor_holds(cluster: Cluster) -> None:
@@ -92,82 +53,16 @@ def a_floor_holds(cluster: Cluster) -> None:
         require(done.returncode == 1 and is_refused, f"pay at {node.name}: {done}")
 
 
-def set_duplicate_window(cluster: Cluster, node: Node) -> subprocess.CompletedProcess[str]:
-    return cluster.ask_at(node, "policy", "set", "payment.duplicate_window_seconds", "5")
-
-
-def a_duplicate_window_is_refused(cluster: Cluster) -> None:
-    """No node logs a rule that an old member does not know."""
-    for node in cluster.running() if cluster.old_level < 7 else []:
-        done = set_duplicate_window(cluster, node)
-        require(done.returncode != 0, f"policy set at {node.name}: {done}")
-
-
-def a_duplicate_window_is_logged(cluster: Cluster) -> None:
-    """The rule can be set once all members have its level."""
-    done = set_duplicate_window(cluster, cluster.nodes[1])
-    require(done.returncode == 0, f"policy set: {done}")
-
-
-def card_operations_are_refused(cluster: Cluster) -> None:
-    """No node logs an operation or a field that an old member does not know."""
-    legs = Path(cluster.directory, "legs.json")
-    legs.write_text('[{"type": "payment", "sender": "a", "receiver": "b", "amount": "rest"}]')
-    commands = [
-        (7, ["adjust", "absent", "--amount=1"]),
-        (7, ["pay", "--from=a", "--to=b", "--amount=1", "--force"]),
-        (7, ["accounts", "block", "absent"]),
-        (8, ["accounts", "open", "limited", "--spending-limit=1", "--per=day"]),
-        (8, ["accounts", "set", "absent", "--spending-limit=none"]),
-        (8, ["hold", "--from=a", "--to=b", "--amount=1", "--force"]),
-        (8, ["adjust", "absent", "--amount=1", "--expected-amount=0"]),
-        (8, ["annotate", "absent", "--metadata=a=b"]),
-        (9, ["accounts", "open", "limited", "--spending-limit=1", "--per=year"]),
-        (9, ["accounts", "set", "absent", "--spending-limits=day=1", "--spending-limits=week=2"]),
-        (9, ["accounts", "set", "absent", "--spending-limit=1", "--per=day", "--restore-released"]),
-        (9, ["group", f"--file={legs}", "--total=1"]),
-    ]
-    for node in cluster.running():
-        for words in (words for level, words in commands if cluster.old_level < level):
-            done = cluster.ask_at(node, *words)
-            reason = f"has level {cluster.old_level}"
-            is_named = node.programs == cluster.old or reason in done.stderr
-            require(done.returncode != 0 and is_named, f"{words} at {node.name}: {done}")
-
-
-def card_operations_are_applied(cluster: Cluster) -> None:
-    """They work once all members have their level."""
-    customer = cluster.new_customer()
-    customer.open()
-    customer.use_card()
-    customer.use_limit()
-    customer.use_sources()
-    customer.check_totals()
-
-
 def every_type_is_applied(cluster: Cluster) -> None:
-    """Accounts, currencies, holds, captures, voids, groups and refunds work under this leader."""
-    if not cluster.customers:
-        return
+    """Every type of operation works under this leader."""
     customer = cluster.new_customer()
     customer.open()
     while not (customer.outcomes["void applied"] and customer.outcomes["group applied"]):
         customer.buy()
+    customer.use_card()
+    customer.use_limit()
+    customer.use_sources()
     customer.check_totals()
-
-
-def checkpoints_cover_no_outcomes(cluster: Cluster) -> None:
-    """New nodes sign the same text as old ones."""
-    if cluster.first_level < 5:
-        for node in cluster.running():
-            status, text = node.get("/v1/checkpoint")
-            require(status == 200 and b"\noutcomes " not in text, f"{node.name} signs {text!r}")
-
-
-def checkpoints_cover_outcomes(cluster: Cluster) -> None:
-    """A majority signs the same tree of outcomes, also of the events before the upgrade."""
-    node = cluster.nodes[1]
-    cluster.wait_for("signed outcomes", lambda: b"\noutcomes " in node.get("/v1/checkpoint")[1])
 
 
 def every_node_has_the_new_level(cluster: Cluster) -> None:
@@ -200,23 +95,15 @@ def reports(node: Node, problem: str) -> Callable[[], bool]:
 # Run under each version's leader, while all three nodes run and not all are upgraded.
 WHILE_MIXED: list[Check] = [
     finalize_names_an_old_member,
-    a_long_address_is_refused,
-    an_account_is_refused,
-    a_duplicate_window_is_refused,
-    card_operations_are_refused,
     every_type_is_applied,
-    checkpoints_cover_no_outcomes,
     the_level_stays,
 ]
 # Run once, under load.
 AFTER_FINALIZE: list[Check] = [
     every_node_has_the_new_level,
     an_old_node_cannot_join,
-    a_long_address_is_logged,
     a_floor_holds,
-    card_operations_are_applied,
-    a_duplicate_window_is_logged,
-    checkpoints_cover_outcomes,
+    every_type_is_applied,
 ]
 
 
@@ -238,8 +125,7 @@ def start_old(cluster: Cluster, clients: int) -> None:
     cluster.start_load(clients)
     cluster.require_progress()
     cluster.first_level, cluster.old_level = cluster.nodes[1].levels()
-    if cluster.first_level >= 4:
-        cluster.start_operations()
+    cluster.start_operations()
 
 
 def upgrade_all(cluster: Cluster) -> None:

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Amount is an exact amount in whole units, such as "40.00". In a request, an empty one is absent.
+// Amount is an exact amount in whole units, such as "40.00". In a request, an empty one is absent,
+// and a [Capture] or a [Refund] refuses that.
 type Amount string
 
 const (
@@ -16,6 +17,8 @@ const (
 	All Amount = "all"
 	// Rest is the amount of a member that asks for what earlier ones left of its group's Total.
 	Rest Amount = "rest"
+	// Remaining is the amount of a [Capture] or a [Refund] that takes all that remains.
+	Remaining Amount = "remaining"
 	// Unlimited is the floor of an account that may go below zero without a limit.
 	Unlimited Amount = "unlimited"
 	// NoLimit makes [ChangeAccount] remove a floor, a ceiling or a spending limit.

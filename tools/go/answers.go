@@ -92,7 +92,7 @@ type TrialBalanceRow struct {
 	Received Amount `json:"received"`
 	Sent     Amount `json:"sent"`
 	Closing  Amount `json:"closing"`
-	// The debit and the credit balances of its accounts, each added up. Nodes give them from 1.4.0 on.
+	// The debit and the credit balances of its accounts, each added up.
 	ClosingDebit  Amount `json:"closing_debit"`
 	ClosingCredit Amount `json:"closing_credit"`
 }

@@ -3,23 +3,10 @@ package syncpay
 import (
 	"net/http"
 	"slices"
-	"strings"
 )
 
 // This file decides what a failed try proves about an operation. It is "not made" only if no try
 // can have reached a node, or if a node itself says so for every try. Everything else is in doubt.
-
-// unmarkedCodes are those with which nodes before 1.4.0, which do not mark their errors, refuse a
-// batch request.
-var unmarkedCodes = strings.Fields(`api_key_invalid authorization_repeated json_lone_surrogate
-	certificate_refused certificate_required credentials_disagree credentials_missing other_ledger
-	path_unknown payments_elsewhere role_missing tls_required token_refused too_many_failures
-	too_many_payments json_not_utf8 json_string_too_long json_too_many_members`)
-
-// isOfNode reports whether a node has written an error response, and not a gateway.
-func (e *RefusedError) isOfNode(source any) bool {
-	return source == "syncpay" || e.Status/100 == 4 && slices.Contains(unmarkedCodes, e.Code)
-}
 
 // leavesDoubt reports whether a try may have made an operation in spite of a node's own error.
 func (e *RefusedError) leavesDoubt() bool {

@@ -33,7 +33,8 @@ var visible = regexp.MustCompile(`^[!-~]+$`)
 
 // Config has the settings of a [Client].
 type Config struct {
-	// Nodes has one URL or several. The other members are found through them.
+	// Nodes has one URL or several. The other members are found through them. Without a scheme it
+	// is HTTPS if TLS is set, or if there is a key and the host is not loopback.
 	Nodes []string
 	// Timeout is the time for one call with all its tries, unless the context ends it earlier. By
 	// default it is 10 seconds.
@@ -51,12 +52,23 @@ type Config struct {
 	Batching *bool
 }
 
+// hasTLSFiles says whether the client was given authorities or a certificate.
+func (c Config) hasTLSFiles() bool {
+	if own, isKnown := c.Transport.(*http.Transport); isKnown && own.TLSClientConfig != nil {
+		given := own.TLSClientConfig
+		return given.RootCAs != nil || len(given.Certificates) > 0 || given.GetClientCertificate != nil
+	}
+	return c.TLS != nil
+}
+
 // Client stays with the ledger that it has met first. Goroutines may share it.
 type Client struct {
 	http     *http.Client
 	timeout  time.Duration
 	key      func(context.Context) (string, error)
 	isSecret bool
+	// mayBePlain says whether the key may go to other hosts without TLS.
+	mayBePlain bool
 	// batches is nil if calls do not share requests.
 	batches *batchQueue
 
@@ -99,6 +111,11 @@ func NewClient(config Config) (*Client, error) {
 			shown := text[strings.LastIndex(text, "@")+1:]
 			return nil, fmt.Errorf("syncpay: %q is not a node's URL; write http://HOST:PORT", shown)
 		}
+		hasKey := config.Key != "" || config.KeyFunc != nil
+		if !strings.Contains(text, "://") && (config.hasTLSFiles() || hasKey && !isLoopback(node)) {
+			node, _ = nodeURL("https://" + text)
+		}
+		c.mayBePlain = c.mayBePlain || !hasKey || strings.HasPrefix(strings.ToLower(text), "http://")
 		c.urls, c.isSecret = append(c.urls, node), c.isSecret || isSecure(node)
 	}
 	if config.Transport == nil {
@@ -180,7 +197,7 @@ func (c *Client) confirm(ctx context.Context, node string, began time.Time) *rep
 		return &answer
 	}
 	var found struct {
-		Ledger  json.RawMessage
+		Ledger  string
 		Members []struct {
 			Client    string
 			PublicKey string `json:"public_key"`
@@ -189,8 +206,7 @@ func (c *Client) confirm(ctx context.Context, node string, began time.Time) *rep
 	if json.Unmarshal(answer.body, &found) != nil || found.Members == nil {
 		return &reply{cause: "no syncpay node responds there"}
 	}
-	var ledger string
-	_ = json.Unmarshal(found.Ledger, &ledger) // It may be absent.
+	ledger := found.Ledger
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	isKnown := len(c.memberKeys) == 0 || ledger != "" && ledger == c.ledger
@@ -201,14 +217,15 @@ func (c *Client) confirm(ctx context.Context, node string, began time.Time) *rep
 		return &reply{cause: "it belongs to another cluster"}
 	}
 	c.ledger = cmp.Or(c.ledger, ledger)
-	// A cluster has no ledger at its very start, and none at all before 1.3.0.
-	c.confirmed[node] = c.ledger != "" || found.Ledger == nil
+	// A cluster has no ledger at its very start.
+	c.confirmed[node] = c.ledger != ""
 	for _, member := range found.Members {
 		if member.PublicKey != "" {
 			c.memberKeys[member.PublicKey] = true
 		}
 		other, isValid := nodeURL(member.Client)
-		isSafe, isReachable := isSecure(other) || !c.isSecret, isLoopback(node) || !isLoopback(other)
+		isSafe := isSecure(other) || !c.isSecret && (c.mayBePlain || isLoopback(other))
+		isReachable := isLoopback(node) || !isLoopback(other)
 		if isValid && isSafe && isReachable && !slices.Contains(c.urls, other) {
 			c.urls = append(c.urls, other)
 		}

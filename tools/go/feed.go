@@ -7,7 +7,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -24,7 +23,6 @@ type Feed struct {
 	Follow bool
 }
 
-// feedPage has, from nodes before 1.3.0, no rights and no positions.
 type feedPage struct {
 	Events    []Event
 	Next      uint64
@@ -34,16 +32,13 @@ type feedPage struct {
 }
 
 func (p feedPage) fits() bool {
-	return p.Events != nil && (p.Positions == nil || len(p.Positions) == len(p.Events))
+	return p.Events != nil && len(p.Positions) == len(p.Events) && p.Position != "" && p.Rights != nil
 }
-
-func (p feedPage) end() string { return cmp.Or(p.Position, strconv.FormatUint(p.Next, 10)) }
 
 func (p feedPage) covers(before map[string][]string) bool {
 	for kind, prefixes := range before {
-		now, isLimited := p.Rights[kind]
 		for _, prefix := range prefixes {
-			if isLimited && !slices.ContainsFunc(now, func(own string) bool { return strings.HasPrefix(prefix, own) }) {
+			if !slices.ContainsFunc(p.Rights[kind], func(own string) bool { return strings.HasPrefix(prefix, own) }) {
 				return false
 			}
 		}
@@ -76,7 +71,7 @@ func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error)
 			end = last.Next
 		}
 		if position == "end" {
-			position = last.end()
+			position = last.Position
 		}
 	}
 	if feed.Follow {
@@ -94,9 +89,7 @@ func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error)
 			return &RefusedError{Status: http.StatusForbidden, Code: "rights_changed", Message: message}
 		}
 		for place, event := range found.Events {
-			if event.Position = strconv.FormatUint(event.Sequence, 10); found.Positions != nil {
-				event.Position = found.Positions[place]
-			}
+			event.Position = found.Positions[place]
 			if ctx.Err() != nil {
 				return ended(ctx)
 			}
@@ -107,8 +100,7 @@ func (c *Client) events(ctx context.Context, feed Feed, yield func(Event, error)
 		if found.Next >= end {
 			return nil
 		}
-		if position = found.end(); found.Rights != nil {
-			rights = found.Rights
-		}
+		position = found.Position
+		rights = found.Rights
 	}
 }

@@ -42,7 +42,7 @@ func operationOf(id string, fields map[string]json.RawMessage, err error) Operat
 	if err == nil && (json.Unmarshal(fields["type"], &operation.kind) != nil || operation.kind == "") {
 		operation.err = errors.New("an operation needs a type")
 	}
-	// A node would take null for an amount that is absent, and so move all.
+	// A node would take a null for a condition that is absent.
 	if string(fields["amount"]) == "null" || string(fields["expected_amount"]) == "null" {
 		operation.err = errors.New("NoLimit is no amount")
 	}
@@ -138,6 +138,18 @@ func addLimits(fields map[string]json.RawMessage, one *SpendingLimit, all []Spen
 	return err
 }
 
+// settlePart leaves the amount [Remaining] out of a request. An empty amount is what a forgotten
+// field or a failed look-up gives, so it must not move everything.
+func settlePart(fields map[string]json.RawMessage, amount Amount) error {
+	if amount == "" {
+		return errors.New("the amount is empty; use Remaining for all that remains")
+	}
+	if amount == Remaining {
+		delete(fields, "amount")
+	}
+	return nil
+}
+
 func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 	if !reflect.Indirect(reflect.ValueOf(request)).IsValid() {
 		return nil, errors.New("a request is nil")
@@ -163,6 +175,9 @@ func fieldsOf(request Request) (map[string]json.RawMessage, error) {
 			delete(fields, "keep_open")
 			fields["final"] = []byte("false")
 		}
+		err = settlePart(fields, own.Amount)
+	case Refund:
+		err = settlePart(fields, own.Amount)
 	case OpenAccount:
 		err = addLimits(fields, own.SpendingLimit, own.SpendingLimits)
 	case ChangeAccount:

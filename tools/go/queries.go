@@ -40,14 +40,10 @@ func (c *Client) BalanceAt(ctx context.Context, name, currency string, at time.T
 
 // BalanceOn reads the balance from the operations that are dated up to and including a day.
 func (c *Client) BalanceOn(ctx context.Context, name, currency, day string) (Amount, error) {
-	type dated struct {
-		On      string
-		Balance Amount
-	}
+	type dated struct{ Balance Amount }
 	query := queryOf(nil, "currency", currency)
 	query.Set("on", day)
-	// A node of an earlier version ignores the day.
-	found, err := read(ctx, c, accountPath(name), query, func(found dated) bool { return found.On != "" })
+	found, err := read(ctx, c, accountPath(name), query, func(found dated) bool { return found.Balance != "" })
 	return found.Balance, err
 }
 

@@ -43,7 +43,7 @@ type Hold struct {
 	AmountMax Amount `json:"amount_max,omitzero"`
 }
 
-// Capture moves what a hold has reserved: Amount, or without one all that remains.
+// Capture moves what a hold has reserved: Amount, which may be [Remaining].
 type Capture struct {
 	// Hold is the id of the hold, or of the group that has it as its Member.
 	Hold   string `json:"hold"`
@@ -89,7 +89,7 @@ type Void struct {
 	Metadata  Metadata `json:"metadata,omitzero"`
 }
 
-// Refund moves money back: Amount, or without one all that is left.
+// Refund moves money back: Amount, which may be [Remaining].
 type Refund struct {
 	// Payment is the id of a payment, a capture or a group.
 	Payment   string   `json:"payment"`
@@ -148,6 +148,8 @@ type ChangeAccount struct {
 	State           string   `json:"state,omitzero"`
 	Metadata        Metadata `json:"metadata,omitzero"`
 	ExpectedVersion *uint64  `json:"expected_version,omitzero"`
+	// Lift lets freezing or blocking weaken a stricter state.
+	Lift bool `json:"lift,omitzero"`
 	// SpendingLimit needs only its Amount and Per.
 	SpendingLimit *SpendingLimit `json:"spending_limit,omitzero"`
 	// SpendingLimits replaces all limits unless it is nil.

@@ -46,6 +46,8 @@ const (
 	CodeOperationUnknown         = "operation_unknown"
 	CodeTotalNotReached          = "total_not_reached"
 	CodeCurrencyDiffers          = "currency_differs"
+	CodeAboveAmountMax           = "above_amount_max"
+	CodeStateStricter            = "state_stricter"
 )
 
 // outcomeCodes has the codes by their numbers in receipts.
@@ -88,6 +90,8 @@ var outcomeCodes = map[byte]string{
 	49: "operation_unknown",
 	50: "total_not_reached",
 	51: "currency_differs",
+	52: "above_amount_max",
+	53: "state_stricter",
 }
 
 // recordKinds has the types of operations by the kinds of their records.
@@ -124,6 +128,9 @@ type Account struct {
 	Ceiling Amount `json:"ceiling"`
 
 	State string `json:"state"`
+
+	// False if the account was created by use and never opened, else absent.
+	Opened bool `json:"opened,omitzero"`
 
 	Version uint64 `json:"version"`
 
@@ -250,6 +257,8 @@ type Event struct {
 	State string `json:"state,omitzero"`
 
 	ExpectedVersion *uint64 `json:"expected_version,omitzero"`
+
+	Lift bool `json:"lift,omitzero"`
 
 	Decimals *uint8 `json:"decimals,omitzero"`
 

@@ -18,9 +18,6 @@ import (
 
 // reply is what became of one try.
 type reply struct {
-	// refusesPosition: the node may be older than 1.3.0, and unable to check a position.
-	refusesPosition bool
-
 	// body is nil unless a node has answered with a success.
 	body []byte
 	// problem is what a node has said instead.
@@ -119,8 +116,8 @@ func replyOf(answer *http.Response, content []byte) reply {
 	seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16)
 	return reply{
 		problem: problem, cause: problem.sentence(), retryAfter: time.Duration(seconds) * time.Second,
-		mayHaveRecorded: !problem.isOfNode(body.Source) || problem.leavesDoubt(),
-		refusesPosition: body.Source != "syncpay" && problem.Code == "parameter_invalid" && problem.Field == "after",
+		// Only a node marks its errors, and a gateway may have passed the request on.
+		mayHaveRecorded: body.Source != "syncpay" || problem.leavesDoubt(),
 	}
 }
 
@@ -130,5 +127,5 @@ func (r *reply) isLasting() bool {
 	if r.problem == nil || r.mayHaveRecorded && r.problem.Status != http.StatusRequestEntityTooLarge {
 		return false
 	}
-	return !r.problem.isTransient() && !r.refusesPosition
+	return !r.problem.isTransient()
 }

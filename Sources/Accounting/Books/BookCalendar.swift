@@ -24,6 +24,15 @@ package struct BookCalendar: Hashable, Sendable {
 
   package init() {}
 
+  /// Creates a calendar from what a node reports of it. `closings` are in the order of their days.
+  package init(zone: BookZone, closings: [(through: Day, sequence: EventSequence, zone: BookZone)])
+  {
+    self.zone = zone
+    self.closings = closings.map {
+      Closing(through: $0.through, sequence: $0.sequence, id: "", time: 0, zone: $0.zone)
+    }
+  }
+
   /// Updates the calendar with an applied operation. Only a period closing changes it.
   package mutating func take(_ operation: ClientOperation, at sequence: EventSequence, time: Int64)
   {

@@ -27,12 +27,12 @@ extension TrialBalance {
       Escaping.appendCSV(cell, guardsFormula: guardsFormulas, to: &end)
     }
     for row in rows {
-      let amounts: [Int128?] = [
+      let amounts: [Int128] = [
         row.sums.opening, row.sums.received, row.sums.sent, row.sums.closing, row.closingDebit,
         row.closingCredit,
       ]
       let cells: [String] =
-        ["", row.key.currency.code] + amounts.map { $0.map(row.key.money) ?? "" }
+        ["", row.key.currency.code] + amounts.map(row.key.money)
       Escaping.appendCSV(row.key.text, guardsFormula: guardsFormulas, to: &bytes)
       bytes += cells.joined(separator: ",").utf8
       bytes += end + [0x0d, 0x0a]
@@ -51,7 +51,9 @@ extension TrialBalance {
         prefixes.contains { pattern.utf8.starts(with: $0.utf8) }
           ? "accounts that match \(pattern)" : "\(beginning) and match \(pattern)"
       }
-    return accounts + (currency.map { " in \($0)" } ?? "") + (depth.map { " at depth \($0)" } ?? "")
+    let named: String = names.isEmpty ? "" : names.joined(separator: ", ") + ", and "
+    return named + accounts + (currency.map { " in \($0)" } ?? "")
+      + (depth.map { " at depth \($0)" } ?? "")
   }
 
   private var page: StatementPage {
@@ -69,7 +71,7 @@ extension TrialBalance {
         return [
           name, side(sums.opening), money(sums.sent), money(sums.received), side(sums.closing),
         ]
-          + [row.closingDebit, row.closingCredit].map { isSum ? $0.map(money) ?? "" : "" }
+          + [row.closingDebit, row.closingCredit].map { isSum ? money($0) : "" }
       }
       return StatementPage.Section(
         titles: [

@@ -42,12 +42,11 @@ package struct TrialBalance: Sendable {
   package struct Row: Hashable, Sendable {
     package let key: AccountKey
     package var sums = PeriodSums()
-    /// The sum of the row's accounts' negative closing balances, as a positive number. It is nil if
-    /// it was read from a node before 1.4.0.
-    var closingDebit: Int128?
+    /// The sum of the row's accounts' negative closing balances, as a positive number.
+    var closingDebit: Int128 = 0
 
     /// The sum of the row's accounts' positive closing balances.
-    var closingCredit: Int128? { closingDebit.map { $0 + sums.closing } }
+    var closingCredit: Int128 { closingDebit + sums.closing }
   }
 
   /// The days that the report covers, including both ends.
@@ -60,11 +59,13 @@ package struct TrialBalance: Sendable {
   package var sequence: UInt64 = 0
   /// The closing that has made the report final.
   package var closedBy: (id: String, sequence: UInt64)?
-  /// The ledger's id, and the zone of the last day. A node before 1.4.0 gives neither.
+  /// The ledger's id, and the zone of the last day.
   package var ledger: String?, zone: String?
   /// The report has the accounts with these prefixes, which follow from the filter and the
   /// permissions.
   package var prefixes: [String] = [""]
+  /// It also has the accounts with exactly these names, which a reader's permissions name.
+  package var names: [String] = []
   /// The pattern that their names also match.
   package var pattern: String?
   package var depth: Int?
@@ -93,6 +94,7 @@ package struct TrialBalance: Sendable {
       "final": closedBy != nil, "closed_by": closing, "sequence": sequence, "ledger": ledger,
       "zone": zone,
       "filter": ["prefixes": prefixes, "pattern": pattern, "depth": depth, "currency": currency]
+        + (names.isEmpty ? [:] : ["accounts": names])
         as JSONMembers,
     ]
   }
@@ -108,7 +110,6 @@ extension TrialBalance.Row: JSONRepresentable {
       $0.quoted(sums.received, decimals: decimals, key: "received")
       $0.quoted(sums.sent, decimals: decimals, key: "sent")
       $0.quoted(sums.closing, decimals: decimals, key: "closing")
-      guard let closingDebit, let closingCredit else { return }
       $0.quoted(closingDebit, decimals: decimals, key: "closing_debit")
       $0.quoted(closingCredit, decimals: decimals, key: "closing_credit")
     }
@@ -122,7 +123,8 @@ extension TrialBalance.Row: JSONRepresentable {
       let currency = Currency(code: (cell("currency") ?? "").utf8, exponent: decimals)
     else { return nil }
     key = AccountKey(name: Array((cell("name") ?? "").utf8), currency: currency)
-    closingDebit = AccountSums.units(cell("closing_debit"))
+    guard let debit = AccountSums.units(cell("closing_debit")) else { return nil }
+    closingDebit = debit
     sums.opening = units[0]
     sums.received = units[1]
     sums.sent = units[2]

@@ -4,26 +4,25 @@ import PlainText
 /// Turns the cells of a row into a payment.
 struct CellReader {
   var options: ReadingOptions
-  /// The first amount of the file that can be read under one decimal mark only.
-  private(set) var evidence: (mark: DecimalMark, line: Int, text: [UInt8])?
+  private(set) var marks: DecimalMarks
+  /// The currency's cell of the current row, as it is written.
+  private var writtenCurrency: [UInt8] = []
   private(set) var dates: DateReader
   /// The most recent date cell, and the day that it means.
   private var lastDate: (text: [UInt8], day: [UInt8]) = ([], [])
 
   init(_ options: ReadingOptions) {
     self.options = options
+    marks = DecimalMarks(options)
     dates = DateReader(options)
   }
 
-  var mark: DecimalMark? { options.decimalMark ?? (options.isHledger ? .point : evidence?.mark) }
+  private var mark: DecimalMark? { marks.mark(currency: writtenCurrency) }
 
   /// Takes the decimal mark from a row, if it shows one and none is known.
   mutating func learnMark(from row: FileRow) {
-    for case let cell? in [row.amount, row.debit, row.credit] {
-      guard mark == nil, cell.isText, !cell.bytes.allSatisfy(\.isDigit),
-        let mark = AmountText(cell.bytes)?.mark
-      else { continue }
-      evidence = (mark, row.line, cell.bytes)
+    for case let cell? in [row.amount, row.debit, row.credit] where cell.isText {
+      marks.learn(from: cell.bytes, currency: row.currency?.bytes ?? [], line: row.line)
     }
   }
 
@@ -38,7 +37,10 @@ struct CellReader {
     let line = row.line
     let isExported = row.isExported
     var kept: [UInt8]?
-    if options.isHledger { try HledgerExport.translate(&row, options) }
+    if options.isHledger {
+      writtenCurrency = row.currency?.bytes ?? []
+      try HledgerExport.translate(&row, options)
+    }
     if options.isJournal, let cell = row.currency {
       row.currency?.bytes = options.withoutSymbol(cell.trimmed)
     }
@@ -60,15 +62,16 @@ struct CellReader {
       {
         row.currency = currency(row.currency)
       }
-      if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil {
-        try AmountUnit.require(symbol, of: row.code)
+      if let symbol = row.symbol, !row.isSymbolMereWord || row.currency == nil,
+        !options.hasMinorUnits || !AmountUnit.isMinorUnit(symbol)
+      {
+        try AmountUnit.require(symbol, of: row.code, mayBeMinor: true)
       }
-      if row.amount.map({ AmountText.isPlain($0.bytes, mark: mark) }) != true {
-        row.amount = try amount(row.amount, in: row.code)
-      }
+      row.amount = try amount(row.amount, in: row.code)
       if options.isJournal {
         row.debit = try side(row.debit, in: row.code)
         row.credit = try side(row.credit, in: row.code)
+        if row.sign != nil || !options.isDebit.isEmpty { try applySign(of: &row) }
       } else if options.isSigned, row.amount?.bytes.first == UInt8(ascii: "-") {
         row.amount?.bytes.removeFirst()
         row.sender = exchange(&row.receiver, with: row.sender)
@@ -80,7 +83,27 @@ struct CellReader {
       throw fault
     }
     try readDate(of: &row)
+    if !options.isJournal { row.date = row.date ?? statedDate }
     return ReadPayment(row: row, currencies: options.currencies)
+  }
+
+  /// The date of rows that have none.
+  var statedDate: Cell? { options.date.map { Cell(bytes: Array($0.description.utf8)) } }
+
+  /// Makes the amount of a journal's line its debit or its credit, as its word says.
+  private func applySign(of row: inout FileRow) throws(FileFault) {
+    guard row.movesMoney else { return }
+    guard row.debit ?? row.credit == nil else {
+      throw FileFault(
+        "the line has a debit or a credit, and a word for its sign needs one column of amounts.")
+    }
+    let key: String = Vocabulary.key(row.sign?.bytes ?? [])
+    guard let isDebit = options.isDebit[key] else {
+      throw FileFault(
+        "the sign \((row.sign?.bytes ?? []).shown) may mean a debit or a credit. Pass --word "
+          + "'debit=\(key)' or --word 'credit=\(key)'.")
+    }
+    if !isDebit { row.credit = row.amount.take() }
   }
 
   /// Replaces a row's date with its day, as 2026-01-02.
@@ -89,7 +112,7 @@ struct CellReader {
       row.date = Cell(bytes: Array(day.utf8))
     }
     guard let date = row.date else { return }
-    guard !date.isBlank else { return row.date = Cell(bytes: []) }
+    guard !date.isBlank else { return row.date = nil }
     let text: [UInt8] = date.trimmed
     if text != lastDate.text {
       let (day, remark) = try dates.day(text, line: row.line, zone: row.dateColumn?.zone)
@@ -125,12 +148,13 @@ struct CellReader {
     if given.map({ $0.bytes.count < 15 && ($0.bytes[0] | 0x20) &- 0x61 < 26 }) ?? true { return }
     guard let cell = given, cell.isText else { return }
     let name = cell.trimmed
-    if !options.allowsSpreadsheetIDs, SpreadsheetIDs.isScientific(name) {
+    if !options.allowsSpreadsheetIDs,
+      SpreadsheetIDs.isScientific(name) || SpreadsheetIDs.isDecimal(name)
+    {
       throw FileFault(
-        "the account \(name.shown) looks like a long number whose last digits a "
-          + "spreadsheet has dropped. Take it from the original file, or pass "
-          + "--allow-spreadsheet-ids if it is correct."
-      )
+        "the account \(name.shown) looks like a whole number that a spreadsheet has rounded, or "
+          + "saved with decimals. Take it from the original file, or pass --allow-spreadsheet-ids "
+          + "if it is correct.")
     }
     guard options.compactsIBANs || !options.allowsSimilarNames,
       name.contains(where: { $0 < 0x30 || $0 > 0x5a }), let iban = IBAN(name), iban.isValid,
@@ -178,16 +202,32 @@ struct CellReader {
     guard let text = cell?.trimmed, text.count > 3 || !["-", "–", "—"].contains(text.text) else {
       return nil
     }
-    return AmountText.isPlain(cell?.bytes ?? [], mark: mark) ? cell : try amount(cell, in: code)
+    return try amount(cell, in: code)
   }
 
-  private func amount(_ cell: Cell?, in code: String) throws(FileFault) -> Cell? {
+  private func amount(_ cell: Cell?, in code: @autoclosure () -> String) throws(FileFault) -> Cell?
+  {
     guard let cell, !cell.isBlank else { return nil }
-    guard cell.isText else { return cell }
+    let isNumber: Bool = !cell.isText || AmountText.isPlain(cell.bytes, mark: mark)
+    let number: Cell = isNumber ? cell : try number(cell, in: code())
+    guard options.hasMinorUnits else { return number }
+    guard let units = Int128(number.bytes.text), units.magnitude <= Amount.minorUnitsMax else {
+      throw FileFault("the amount \(cell.bytes.shown) is not a whole number of minor units.")
+    }
+    guard let currency = options.currencies[code: code().utf8] ?? (try? Currency(iso4217: code()))
+    else {
+      throw FileFault("the ledger has no currency \(code()), so its minor unit is not known.")
+    }
+    return Cell(bytes: Array(Amount.text(minorUnits: units, currency: currency).utf8))
+  }
+
+  private func number(_ cell: Cell, in code: String) throws(FileFault) -> Cell {
     guard let amount = AmountText(AmountText.text(cell.bytes, without: code)) else {
       throw FileFault("the amount \(cell.bytes.shown) is not a number: write it like 1250.50.")
     }
-    if let evidence, let own = amount.mark, own != evidence.mark {
+    if let evidence = marks.evidence(currency: writtenCurrency), let own = amount.mark,
+      own != evidence.mark
+    {
       throw FileFault(
         "the amount \(cell.bytes.shown) is written for a decimal \(own), and "
           + "\(evidence.text.shown) in line \(evidence.line) for a decimal \(evidence.mark). "

@@ -14,8 +14,10 @@ package struct PaymentFile {
   package static let columns = fields.map(\.rawValue)
   /// The name of the field with the value date.
   package static let dateField = "value_date"
-  /// The column that marks a file which `syncpay reconcile` has proposed. Its dates are read.
+  /// The column that marks a file which `syncpay reconcile` has proposed.
   package static let proposalColumn = "bank_entry"
+  /// The column of a proposal that says what it is based on. It is stored as metadata.
+  package static let basisColumn: String = "proposal"
   /// Columns that `syncpay export` adds; they are not read.
   package static let addedColumns = ["timestamp", "sequence", "processed_by"]
 
@@ -26,6 +28,12 @@ package struct PaymentFile {
   private var rows: (any RowSource)?
   private var cells: CellReader
   private var surveyor: Surveyor
+  /// Nil once the columns of the whole file have passed.
+  private var unread: UnreadColumns?
+  private var journal = JournalLines()
+  /// The lines of a journal whose entries are not adjacent, and the current place in them.
+  private var sorted: SortedRecords?
+  private var merger: SortedRecords.Merger?
   /// The remarks about the whole file, once it has been read.
   private var fileRemarks: Remarks?
   /// The line of a journal that has ended the last entry, and begins the next.
@@ -42,37 +50,104 @@ package struct PaymentFile {
     scratch: @escaping () -> (any LogFile)? = { nil }
   ) throws(FileFault) {
     self.input = input
-    rows = try Self.rows(of: input, options)
-    let all: ReadingOptions = (rows as? CSVRows)?.options ?? options
-    precondition(!all.isJournal || all.isHistory && !input.isPipe, "only an import reads journals")
-    given = options
+    given = try Self.namingSignColumn(options, of: input)
+    rows = try Self.rows(of: input, given)
+    let all: ReadingOptions = (rows as? CSVRows)?.options ?? given
+    try Self.check(all, isPipe: input.isPipe)
     cells = CellReader(all)
+    unread = UnreadColumns(all)
     surveyor = Surveyor(all, heldCountMax: heldCountMax, scratch: input.isPipe ? nil : scratch)
     guard !input.isPipe else { return }
-    while cells.mark == nil, let row = try rows?.next() { cells.learnMark(from: row) }
+    while !cells.marks.isComplete, let row = try rows?.next() { cells.learnMark(from: row) }
     let fresh: Surveyor = surveyor
-    do { try surveyAll() } catch {
-      // Few files need their other rows to show the order of day and month.
-      guard cells.dates.lacksProof else { throw error }
-      try rewind()
-      while let row = try rows?.next() { cells.learnDateOrder(from: row) }
-      surveyor = fresh
-      try surveyAll()
+    while true {
+      do {
+        try surveyAll()
+        try rewind()
+        return
+      } catch {
+        surveyor = fresh
+        try rewind()
+        if cells.dates.lacksProof, !cells.dates.hasLearned {
+          // Few files need their other rows to show the order of day and month.
+          while let row = try rows?.next() { cells.learnDateOrder(from: row) }
+        } else if error.isEntrySplit, sorted == nil {
+          sorted = SortedRecords(heldCountMax: heldCountMax, scratch: scratch)
+        } else {
+          throw error
+        }
+      }
     }
-    try surveyor.finish()
-    fileRemarks = rows?.remarks
-    try rewind()
+  }
+
+  private static func check(_ options: ReadingOptions, isPipe: Bool) throws(FileFault) {
+    guard options.isJournal else {
+      guard !options.isDebit.isEmpty || !options.columns.keys.allSatisfy(fields.contains) else {
+        return
+      }
+      throw FileFault(
+        "--word and the fields account, debit, credit and sign need 'syncpay import --journal'.")
+    }
+    guard options.isHistory, !isPipe else {
+      throw FileFault("only 'syncpay import' reads journals.")
+    }
+    guard options.sender == nil, options.columns.keys.allSatisfy(options.fields.contains) else {
+      throw FileFault("a journal has no sender or receiver: omit --from and such a --column.")
+    }
+  }
+
+  /// Names the column of a journal in which its first line has one of the stated words.
+  private static func namingSignColumn(_ options: ReadingOptions, of input: FileInput)
+    throws(FileFault) -> ReadingOptions
+  {
+    guard options.isJournal, !input.isPipe, !options.isDebit.isEmpty, options.columns[.sign] == nil,
+      var rows = try rows(of: input, options), let first = try rows.next(), first.sign == nil
+    else { return options }
+    let found: [ColumnName] = first.unread.filter {
+      $0.column.isUnread && options.isDebit[Vocabulary.key($0.cell.bytes)] != nil
+    }.map(\.column)
+    guard found.count == 1 else {
+      throw FileFault(
+        line: first.line,
+        "the stated words do not show which column marks debits and credits. Name it with "
+          + "--column sign=COLUMN.")
+    }
+    var named: ReadingOptions = options
+    named.columns[.sign] = found[0].optionName
+    return named
   }
 
   private mutating func surveyAll() throws(FileFault) {
+    merger = nil
     try rewind()
-    guard cells.options.isJournal else {
-      while let row = try rows?.next() { _ = try surveyed(row) }
-      return
+    if cells.options.isJournal {
+      try surveyJournal()
+    } else {
+      while let row = try nextRow() { _ = try surveyed(row) }
     }
-    while let entry = try nextEntry(isSurveyed: true) {
-      try surveyor.take(entry: entry.payment(), id: entry.id, line: entry.line)
+    try surveyor.finish()
+    fileRemarks = rows?.remarks
+  }
+
+  /// Returns the next row as it is written. Every row of every form passes here.
+  private mutating func nextRow() throws(FileFault) -> FileRow? {
+    guard var row = try rows?.next() else {
+      try unread.take()?.check()
+      return nil
     }
+    // Where entries are not adjacent, a line without an id is a subtotal.
+    if cells.options.isJournal, sorted == nil {
+      try journal.continueEntry(with: &row, cells.options)
+    }
+    try unread?.take(row)
+    guard unread?.isRefused == true else { return row }
+    // One message lists all columns, so it needs the further rows.
+    for _ in 0..<(input.isPipe ? 1000 : .max) {
+      guard let further = try? rows?.next() else { break }
+      try unread?.take(further)
+    }
+    try unread?.check()
+    preconditionFailure("an unread column with a value is refused")
   }
 
   /// Returns to the first payment of a file. A pipe cannot.
@@ -80,6 +155,8 @@ package struct PaymentFile {
     rows = try Self.rows(of: input, given)
     lastIDNumber = 0
     nextLine = nil
+    journal = JournalLines()
+    if merger != nil { merger = try sorted?.merger() }
   }
 
   private static func rows(of input: FileInput, _ options: ReadingOptions) throws(FileFault)
@@ -96,8 +173,9 @@ package struct PaymentFile {
         "a pain.001 has no column of value dates: omit that --column."
           + (options.isHistory ? " Only value_date=ReqdExctnDt is possible." : ""))
     }
-    guard options.selections.isEmpty, !options.isJournal, !options.isSigned else {
-      throw FileFault("--only, --journal and --signed do not apply to a pain.001.")
+    guard options.selections.isEmpty, !options.isJournal, !options.isSigned, !options.hasMinorUnits
+    else {
+      throw FileFault("--only, --journal, --signed and --minor-units do not apply to a pain.001.")
     }
     return try CreditTransferRows(text, options, isPipe: input.isPipe)
   }
@@ -116,11 +194,22 @@ package struct PaymentFile {
   /// How the file is read, including what follows from its header.
   package var options: ReadingOptions { cells.options }
 
+  /// Whether the input can be read only once.
+  package var isPipe: Bool { input.isPipe }
+
   /// Whether the file is a pain.001.
   package var isCreditTransfer: Bool { rows is CreditTransferRows }
 
-  /// Whether the file's value dates are read.
-  package var hasDates: Bool { cells.options.dateColumn != nil || cells.options.isHistory }
+  /// Whether the rows that have been read have value dates.
+  package var hasDates: Bool { surveyor.survey.undatedCount < surveyor.survey.rowCount }
+
+  /// The user's options, with the decimal mark and the order of dates that this file has shown.
+  package var layout: ReadingOptions {
+    var layout: ReadingOptions = given
+    layout.decimalMark = cells.marks.mark()
+    layout.dateOrder = cells.dates.order ?? cells.dates.firstDate?.order
+    return layout
+  }
 
   /// Whether the file has JSON, not CSV.
   package var isJSON: Bool { rows?.isJSON ?? false }
@@ -128,11 +217,11 @@ package struct PaymentFile {
   /// A description of the file's format, to show to the user.
   package var dialect: String {
     guard let rows else { return "an empty file" }
-    let reason = cells.evidence.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
+    let reason = cells.marks.common.map { " (line \($0.line) has \($0.text.shown))" } ?? ""
     let kind: String =
       cells.options.isHledger ? "hledger's journal, " : cells.options.isJournal ? "a journal, " : ""
     return "\(kind)\(rows.text.encoding), \(rows.dialect)"
-      + (cells.mark.map { ", decimal \($0)\(reason)" } ?? "")
+      + (cells.marks.mark().map { ", decimal \($0)\(reason)" } ?? "")
       + (cells.dates.order.map { ", dates in the order \($0.rawValue)" } ?? "")
   }
 
@@ -153,7 +242,7 @@ package struct PaymentFile {
       var part: [FileRow] = []
       var byteCount: Int = 0
       while part.count + payments.count < countMax, byteCount < byteCountMax {
-        guard let row = try rows?.next() else {
+        guard let row = try nextRow() else {
           isAtEnd = true
           break
         }
@@ -196,6 +285,9 @@ package struct PaymentFile {
     let read: ReadPayment? =
       input.isPipe ? try surveyed(row) : row.isLeftOut ? nil : try cells.payment(row)
     guard var payment = consume read else { return nil }
+    if payment.transfer != nil {
+      return payment.with(fileDigest: String(surveyor.survey.transferDigest, radix: 16))
+    }
     guard let prefix = cells.options.idPrefix, payment.row.id == nil else { return payment }
     guard !cells.options.isHistory || surveyor.survey.greatestIDNumber == 0 else {
       throw FileFault(
@@ -212,6 +304,17 @@ package struct PaymentFile {
 // MARK: - Journals
 
 extension PaymentFile {
+  private mutating func surveyJournal() throws(FileFault) {
+    if sorted != nil {
+      while let line = try journalLine(isSurveyed: true) { try sorted?.add(line.row.record) }
+      merger = try sorted?.merger()
+    }
+    while let entry = try nextEntry(isSurveyed: true) {
+      try entry.requireOneEntry()
+      try surveyor.take(entry: entry.payment(), id: entry.id, line: entry.line)
+    }
+  }
+
   private mutating func nextEntries(_ countMax: Int, byteCountMax: Int) throws(FileFault)
     -> [ReadPayment]
   {
@@ -227,7 +330,7 @@ extension PaymentFile {
     return payments
   }
 
-  /// Reads the adjacent lines that have the same id.
+  /// Reads the next lines that have the same id.
   private mutating func nextEntry(isSurveyed: Bool) throws(FileFault) -> JournalEntry? {
     if nextLine == nil { nextLine = try journalLine(isSurveyed: isSurveyed) }
     guard let first = nextLine.take() else { return nil }
@@ -245,23 +348,19 @@ extension PaymentFile {
 
   /// Returns the next line that is not left out, with the whole id of its entry.
   private mutating func journalLine(isSurveyed: Bool) throws(FileFault) -> ReadPayment? {
-    while let row = try rows?.next() {
+    guard merger == nil else {
+      return try merger?.next().map {
+        ReadPayment(row: FileRow(record: $0), currencies: cells.options.currencies)
+      }
+    }
+    while let row = try nextRow() {
       guard !row.isLeftOut else {
         if isSurveyed { surveyor.leaveOut(row) }
         continue
       }
       var line: ReadPayment = try cells.payment(row)
-      guard line.row.id != nil else {
-        throw FileFault(
-          line: line.line,
-          "the line has no transaction_id. Give it that of its entry, or remove it"
-            + " if it is a total."
-        )
-      }
-      if let prefix = cells.options.idPrefix {
-        line.row.id?.bytes.insert(contentsOf: "\(prefix)-".utf8, at: 0)
-      }
-      if isSurveyed { try surveyor.take(line: line) }
+      try journal.complete(&line.row, prefix: cells.options.idPrefix, statedDate: cells.statedDate)
+      if isSurveyed { surveyor.take(line: line) }
       return line
     }
     return nil

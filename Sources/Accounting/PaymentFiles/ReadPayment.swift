@@ -65,6 +65,31 @@ package struct ReadPayment: Sendable {
     return other
   }
 
+  /// The same payment without a value date.
+  package var undated: ReadPayment {
+    var other: ReadPayment = self
+    other.row.date = nil
+    return other
+  }
+
+  /// Returns a payment of a pain.001 as a file with another digest has it. With nil, it has none
+  /// of the metadata that identifies its file, like a payment that was made before version 2.0.
+  package func with(fileDigest: String?) -> ReadPayment {
+    var other: ReadPayment = self
+    other.row.metadata = []
+    guard let fileDigest, let transfer else { return other }
+    other.row.metadata = [
+      (Array(CreditTransfer.messageKey.utf8), Array(transfer.messageID.utf8)),
+      (Array(CreditTransfer.digestKey.utf8), Array(fileDigest.utf8)),
+    ]
+    return other
+  }
+
+  /// The cell of a proposal's ``PaymentFile/basisColumn``, or empty if it has none.
+  package var proposalBasis: String {
+    row.metadata.first { $0.key.elementsEqual(PaymentFile.basisColumn.utf8) }?.value.text ?? ""
+  }
+
   /// The payment as 1.2.0 read it from a pain.001.
   package var earlier: ReadPayment {
     var other = self
@@ -122,9 +147,7 @@ package struct ReadPayment: Sendable {
     json.add("transaction_id", row.id)
     if groupLegs == nil { writeMovement(to: &json) }
     json.add("reference", row.reference)
-    if let date = row.date {
-      json.add("value_date", date.isBlank ? Cell(bytes: Array("null".utf8), kind: .other) : date)
-    }
+    json.add("value_date", row.date)
     more(&json)
     json.endObject()
     return json.bytes
@@ -142,14 +165,7 @@ package struct ReadPayment: Sendable {
     if isForced { json.member("force", true) }
   }
 
-  /// The request ``body``, with the additional fields that the payment's JSON object had.
-  package var json: String {
-    var bytes = body
-    bytes.insert(contentsOf: row.others.flatMap { [UInt8(ascii: ",")] + $0 }, at: bytes.count - 1)
-    return bytes.text
-  }
-
-  /// The payment as a line of CSV with ``PaymentFile/columns``, and its date if dates are read.
+  /// The payment as a line of CSV with ``PaymentFile/columns``, and its date if it has one.
   /// Formulas are guarded.
   package var csv: String {
     PaymentFile.fields.map { Escaping.csv([self[$0]], guardsFormulas: $0 != .amount) }
@@ -184,6 +200,14 @@ package struct ReadPayment: Sendable {
     return try PaymentDraft(validating: request, rules: rules) {
       TransactionID(high: 0, low: 0)
     }
+  }
+}
+
+extension IBAN {
+  /// Returns whether a name is an IBAN with wrong check digits, or with a digit more or less.
+  package static func isMistyped(_ name: [UInt8]) -> Bool {
+    guard let iban = IBAN(name), !iban.isValid else { return false }
+    return [name, name + [0x30], name.dropLast()].contains { IBAN($0)?.hasItsLength == true }
   }
 }
 

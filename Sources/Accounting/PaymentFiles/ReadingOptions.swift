@@ -2,7 +2,7 @@ package import LedgerRecords
 
 /// The user's options for reading a payment file.
 package struct ReadingOptions: Sendable {
-  /// The encoding, by a name that iconv(3) knows; nil: UTF-8 or UTF-16.
+  /// The encoding, by a name that iconv(3) knows; nil: what the file declares, or UTF-8.
   package var encoding: String?
   /// The decimal mark of amounts in text; nil: the file must show it.
   package var decimalMark: DecimalMark?
@@ -10,8 +10,10 @@ package struct ReadingOptions: Sendable {
   package var dateOrder: DateOrder?
   /// The column or key that has a field: its name, or in CSV its number, from 1.
   package var columns: [FileField: String] = [:]
-  /// The column or key with the value date, which is only read if this is set.
+  /// The column or key with the value date, if it has another name than `value_date`.
   package var dateColumn: String?
+  /// The value date of rows that have none.
+  package var date: Day?
   /// Names or numbers of columns and keys that are not read.
   package var ignoredColumns: [String] = []
   /// The conditions that select the rows. Other rows are left out, but count for generated ids.
@@ -40,7 +42,7 @@ package struct ReadingOptions: Sendable {
   /// Whether to accept ids and names that look as if a spreadsheet had changed them.
   package var allowsSpreadsheetIDs = false
 
-  /// Whether the file is the history of another ledger. Its dates and its columns `metadata.KEY`
+  /// Whether the file is the history of another ledger. Its columns `date` and `metadata.KEY`
   /// are then read without further options.
   package var isHistory: Bool = false
   /// The zone to which the times of a history are converted, or nil if this host does not know it.
@@ -50,11 +52,20 @@ package struct ReadingOptions: Sendable {
   package var isSigned: Bool = false
   /// Whether the rows of a history are the lines of a journal, each with one account.
   package var isJournal: Bool = false
+  /// For each word in a journal's column of signs, in lower case, whether it means a debit.
+  package var isDebit: [String: Bool] = [:]
+  /// Whether amounts are whole numbers of the currency's smallest unit.
+  package var hasMinorUnits: Bool = false
+  /// Whether `syncpay reconcile` has written the file.
+  package internal(set) var isProposal: Bool = false
   /// Whether the journal is an ``HledgerExport``.
   var isHledger: Bool = false
 
   /// The fields that a row can have.
   var fields: [FileField] { FileField.all(inJournal: isJournal) }
+
+  /// Whether the user has named the columns of a journal's amounts and of their currency.
+  var pairsCurrency: Bool { columns[.currency] != nil && columns.keys.contains(where: \.isAmount) }
 
   /// Whether the payments of a pain.001 are booked on their execution dates.
   var datesTransfers: Bool { isHistory && dateColumn?.lowercased() == "reqdexctndt" }
@@ -69,8 +80,10 @@ package struct FileFault: Error, Equatable, Sendable {
 
   /// Whether the error might disappear once the decimals of a custom currency are known.
   package var mayLackCurrency = false
-  /// Whether the bytes are invalid in the encoding that the file declares.
-  var mayHaveOtherEncoding: Bool = false
+  /// Whether a journal has the lines of one entry in several places.
+  var isEntrySplit: Bool = false
+  /// Options that the user can paste. They end the message, on a line of their own.
+  var pastedOptions: String?
   /// Whether the message begins with the file's name.
   package private(set) var namesFile: Bool = false
 
@@ -84,6 +97,11 @@ package struct FileFault: Error, Equatable, Sendable {
   }
 
   init(line: Int, _ message: String) { self.message = "line \(line): \(message)" }
+
+  /// Returns the whole text for the user. `outcome` is a sentence such as "Nothing was paid."
+  package func text(outcome: String) -> String {
+    pastedOptions.map { "\(outcome) \(message)\n  \($0)" } ?? "\(message) \(outcome)"
+  }
 }
 
 /// The bytes of a file or of a pipe.

@@ -26,27 +26,30 @@ package struct StatedBalance: Sendable {
   package static func all(in input: FileInput, _ options: ReadingOptions) throws(FileFault)
     -> [StatedBalance]
   {
-    let hasOwnMarks: Bool = options.isHledger && options.decimalMark == nil
-    var mark: DecimalMark? = hasOwnMarks ? .point : options.decimalMark
-    var rows = try NamedColumns(input, columns, encoding: options.encoding)
+    func reopened() throws(FileFault) -> NamedColumns {
+      try NamedColumns(
+        TextSource(input, encoding: options.encoding), columns, required: columns.map { [$0] })
+    }
+    var marks = DecimalMarks(options)
+    var rows: NamedColumns = try reopened()
     // A balance belongs to the day as it is written, whatever time follows it.
     var plain = ReadingOptions()
     plain.dateOrder = options.dateOrder
     var dates = DateReader(plain)
     while let row = try rows.next() {
-      mark = mark ?? AmountText(row.cells[3])?.mark
+      marks.learn(from: row.cells[3], currency: row.cells[2], line: row.line)
       dates.learn(from: Cell(bytes: row.cells[0]).trimmed, line: row.line)
     }
-    rows = try NamedColumns(input, columns, encoding: options.encoding)
+    rows = try reopened()
     var all: [StatedBalance] = []
     while case (let line, var cells, let isComplete)? = try rows.next() {
       guard all.count < countMax else { throw FileFault(line: line, "the file has too many rows.") }
       guard isComplete else {
         throw FileFault(line: line, "the row has more or fewer fields than there are columns.")
       }
+      let mark: DecimalMark? = marks.mark(currency: cells[2])
       cells[2] = options.withoutSymbol(Cell(bytes: cells[2]).trimmed)
       if cells[2].isEmpty { cells[2] = Array((options.currency ?? "").utf8) }
-      if hasOwnMarks { cells[3] = HledgerExport.withPoint(cells[3]) }
       let day: Day = try dates.day(Cell(bytes: cells[0]).trimmed, line: line).day
       do {
         all.append(try StatedBalance(cells, line: line, day: day, mark: mark, options.currencies))

@@ -22,10 +22,6 @@ package struct Reconciliation {
     /// The amount by which the item makes the ledger's balance differ from the bank's.
     var difference: Int128 = 0
 
-    /// The parts of a batch that the ledger still lacks, if its other parts were booked from
-    /// proposals.
-    var lackingParts: [(amount: Int128, details: BankDetails)] = []
-
     var isExplained: Bool { status == .matched || !note.isEmpty }
   }
 
@@ -45,7 +41,7 @@ package struct Reconciliation {
   package let mirror: Mirror
   /// The mirror's movements with the bank's sign, by date.
   let ledger: [Movement]
-  let window, transit: Int
+  package let window, transit: Int
   /// The first day whose entries the bank's opening balance cannot include. Many banks date that
   /// balance on the last day of the statement before, so a first day without entries is omitted.
   let firstDay: Day
@@ -131,8 +127,9 @@ package struct Reconciliation {
     matcher.amountsInTransit = matcher.carried.flatMap { matcher.openItems(adding: $0) }
       .map { Set($0.entries.map { ledger[$0].amount }) }
     for entry in excluded { matcher.setAside(entry: entry) }
-    matcher.matchIDs()
+    // No other rule may take an entry that a proposal has booked, or it could be proposed again.
     proposed.match(&matcher, bank)
+    matcher.matchIDs()
     proposed.matchChanged(&matcher, bank)
     matcher.matchRest()
     proposed.matchInTransit(&matcher)
@@ -183,11 +180,6 @@ package struct Reconciliation {
     items = groups.all.map { _, group in
       var item = judged(group.item, group.reasons)
       if item.bank.isEmpty, let why = explained[item.ledger[0]] { item.bookEarlier(why) }
-      guard item.status == .different, group.reasons == [.proposed] else { return item }
-      let parts = matcher.probes[matcher.probe(ofItem: item.bank[0])...]
-        .prefix { $0.item == item.bank[0] }.filter { !$0.isLinked && $0.amount ?? 0 != 0 }
-        .map { (amount: $0.amount ?? 0, details: $0.details) }
-      if parts.reduce(0, { $0 - $1.amount }) == item.difference { item.lackingParts = parts }
       return item
     }
     if let opening = bank.opening, let closing = bank.closing {

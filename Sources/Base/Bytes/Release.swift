@@ -1,5 +1,5 @@
 /// The release of this build.
 package enum Release {
   /// The version of all commands (semver.org).
-  package static let version = "1.6.0"
+  package static let version = "2.0.0"
 }

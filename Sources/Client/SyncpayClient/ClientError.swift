@@ -9,7 +9,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
   case inDoubt(transactionID: String, cause: String)
   /// The time is up, and this call has changed nothing.
   case unavailable(cause: String)
-  /// The client's options are wrong.
+  /// The client's options or the call's arguments are wrong.
   case invalidOptions(String)
 
   /// The error message.

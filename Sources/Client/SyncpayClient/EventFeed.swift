@@ -24,15 +24,14 @@ public struct EventFeed: AsyncSequence, Sendable {
     var request = NodeRequest.get(
       "/v1/events", [("after", after.description), ("wait", String(wait))] + query)
     request.reading = .bytes
-    var page = try await client.read(request, wait: .seconds(wait), refusesOthers: true) {
+    let page = try await client.read(request, wait: .seconds(wait), refusesOthers: true) {
       try? EventPage($0.bytes, after: after)
     }
-    if let rights, page.rights?.covers(rights) == false {
+    if let rights, !page.rights.covers(rights) {
       throw .refused(
         status: 403, code: "rights_changed",
         message: "The client's permissions were reduced, so it would miss events or entries")
     }
-    page.rights = page.rights ?? rights
     return page
   }
 

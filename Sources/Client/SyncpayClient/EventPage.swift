@@ -10,8 +10,8 @@ package struct EventPage: Sendable {
   package private(set) var positions: [EventPosition] = []
   /// The position after the page, including any events that its filters skipped.
   package let position: EventPosition
-  /// What the reader may read; nil from a node before 1.3.0.
-  package internal(set) var rights: FeedRights?
+  /// What the reader may read.
+  package let rights: FeedRights
   /// The last event whose `webhook-id` is only its sequence, without a history hash; nil if that
   /// holds for all events.
   package let markedIDsAfter: EventSequence?
@@ -43,12 +43,12 @@ package struct EventPage: Sendable {
       guard let position = json?.text.flatMap(EventPosition.init) else { throw Malformed() }
       return position
     }
-    // Nodes before 1.3.0 give only sequences.
-    position = try read(rest["position"] ?? rest["next"])
-    positions =
-      try rest["positions"]?.elements?.map(read)
-      ?? events.map { try read(JSONDocument(parsing: Array($0))["event"]?["sequence"]) }
-    rights = rest["rights"].flatMap(FeedRights.init)
+    guard let listed = rest["positions"]?.elements,
+      let rights = rest["rights"].flatMap(FeedRights.init)
+    else { throw Malformed() }
+    position = try read(rest["position"])
+    positions = try listed.map(read)
+    self.rights = rights
     markedIDsAfter = rest["position_ids_after"]?.text.flatMap(EventPosition.init)?.sequence
     let sequences = ([after] + positions).map(\.sequence)
     guard positions.count == events.count, zip(sequences, sequences.dropFirst()).allSatisfy(<),

@@ -5,6 +5,8 @@ extension LedgerAccount {
   public var floor: String? { source["floor"]?.text }
   /// The field `ceiling`.
   public var ceiling: ExactAmount? { source["ceiling"]?.amount }
+  /// The field `opened`. False if the account was created by use and never opened, else absent.
+  public var isOpened: Bool { source["opened"]?.bool == true }
   /// The field `spending_limit`.
   public var spendingLimit: LedgerSpendingLimit? { source["spending_limit"]?.spendingLimit }
   /// The field `spending_limits`. All limits, the shortest period first.
@@ -57,6 +59,8 @@ extension LedgerEvent {
   public var state: String? { source["state"]?.text }
   /// The field `expected_version`.
   public var expectedVersion: Int? { source["expected_version"]?.integer }
+  /// The field `lift`.
+  public var isLift: Bool { source["lift"]?.bool == true }
   /// The field `decimals`.
   public var decimals: Int? { source["decimals"]?.integer }
   /// The field `entry_count`.

@@ -10,9 +10,8 @@ extension LedgerClient {
   public func balance(
     of name: String, on day: String, currency: String? = nil
   ) async throws(ClientError) -> ExactAmount {
-    // A node of an earlier version ignores `on`.
     try await get(Self.path(of: name), [("currency", currency), ("on", day)]) {
-      $0["on"] == nil ? nil : $0["balance"]?.amount
+      $0["balance"]?.amount
     }
   }
 
@@ -70,8 +69,7 @@ public struct LedgerTrialBalance: Hashable, Sendable {
     public let currency: String
     /// The balance before the period, the sums in it, and the balance after it.
     public let opening, received, sent, closing: ExactAmount
-    /// The debit and the credit balances of the row's accounts, each added up. Nil from a node
-    /// before 1.4.0.
+    /// The debit and the credit balances of the row's accounts, each added up.
     public let closingDebit, closingCredit: ExactAmount?
 
     init?(_ json: JSONDocument) {
@@ -96,7 +94,7 @@ public struct LedgerTrialBalance: Hashable, Sendable {
   public let isFinal: Bool
   /// The last event that the report includes.
   public let sequence: Int
-  /// The ledger's id, and the zone of its days. Nil from a node before 1.4.0.
+  /// The ledger's id, and the zone of its days.
   public let ledger, zone: String?
   fileprivate var cursor: String?
 

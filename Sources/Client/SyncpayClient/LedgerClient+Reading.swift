@@ -49,7 +49,8 @@ extension LedgerClient {
     return LedgerList(self, Self.path(of: name) + "/entries", query, LedgerEntry.init)
   }
 
-  /// Returns the statement of an account for the period from `start` to before `end`.
+  /// Returns the statement of an account for the period from `start` to before `end`. If both are
+  /// days, it covers the days of the books.
   public func statement(
     of name: String, from start: String, to end: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerStatement {

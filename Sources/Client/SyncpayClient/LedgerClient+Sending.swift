@@ -4,10 +4,14 @@ extension LedgerClient {
   /// The maximum number of operations and bytes in one request. nginx takes 1 MiB by default.
   private static let listLimits = (count: 1000, byteCount: 1_000_000)
 
+  private static let droppedIDs: ClientError = .invalidOptions(
+    "a leg has an id, but its group has none; call with(id:) on the group. Nothing was sent.")
+
   /// Applies an operation once, and returns its outcome with its entries. Concurrent calls may
   /// share a request; see ``Options/batching``.
   @discardableResult
   public func send(_ operation: LedgerOperation) async throws(ClientError) -> LedgerEvent {
+    guard !operation.dropsIDs else { throw Self.droppedIDs }
     let line = OperationLine(operation)
     let deadline: ContinuousClock.Instant = .now + timeout
     var attempts = OutcomeClassifier()
@@ -39,6 +43,9 @@ extension LedgerClient {
   public func send(
     _ operations: [LedgerOperation], entries: Bool
   ) async -> [Result<LedgerEvent, ClientError>] {
+    guard !operations.contains(where: \.dropsIDs) else {
+      return operations.map { _ in .failure(Self.droppedIDs) }
+    }
     var results: [Outcome] = []
     while results.count < operations.count {
       var list: [OperationLine] = []

@@ -42,17 +42,19 @@ public final class LedgerClient: Sendable {
 
   /// Creates a client that has not connected yet. Call ``close()`` when it is no longer needed.
   public convenience init(_ options: Options) throws(ClientError) {
-    let seeds = options.nodes.compactMap { NodeAddress(typed: $0) }
+    let tls = ClientTLSFiles(
+      authorities: options.authoritiesFile, certificate: options.certificateFile,
+      key: options.privateKeyFile)
+    let hasKey: Bool = options.key != nil || options.makeKey != nil
+    let seeds = options.nodes.compactMap { NodeAddress(seed: $0, tls: tls, hasKey: hasKey) }
     guard seeds.count == options.nodes.count, !seeds.isEmpty, options.timeout > .zero else {
       throw .invalidOptions(
         "specify a positive timeout, and nodes as http://HOST:PORT or https://HOST:PORT.")
     }
-    let tls = ClientTLSFiles(
-      authorities: options.authoritiesFile, certificate: options.certificateFile,
-      key: options.privateKeyFile)
-    let isSecret = seeds.contains { $0.url.hasPrefix("https:") }
+    let use = PlainKeyUse(
+      seeds: seeds, isStated: options.nodes.contains { $0.hasPrefix("http://") })
     self.init(
-      try NodeClient(tls: tls, apiKey: options.key, isKeySecret: isSecret), seeds: seeds,
+      try NodeClient(tls: tls, apiKey: options.key, plainKeyUse: use), seeds: seeds,
       timeout: options.timeout, makeKey: options.makeKey,
       isBatching: options.batching ?? (options.makeKey == nil))
   }
@@ -127,10 +129,7 @@ public final class LedgerClient: Sendable {
     guard case .success(let answer) = outcome, !answer.isSuccess, !answer.isWorthRetrying,
       answer.isOfNode || answer.status == 413
     else { return outcome.failureReason }
-    guard answer.refusesPosition else { throw ClientError(answer) }
-    return
-      "the node is older than 1.3.0, and cannot check a position; upgrade it, or specify a "
-      + "plain sequence"
+    throw ClientError(answer)
   }
 
   /// Sends a request to the nodes in turn, until `judge` returns no reason to retry. With

@@ -35,6 +35,13 @@ public struct LedgerOperation: Sendable {
 
   /// The transaction id: a new one, unless ``with(id:)`` has set the application's own.
   public private(set) var id = TransactionID.random().text
+  /// Whether ``id`` is the application's own.
+  private var isNamed = false
+  /// Whether the operation is a group with a leg whose id is the application's own.
+  private var hasNamedLeg = false
+  /// Whether a second run of the application would pay again although it has given ids, because
+  /// legs have none.
+  var dropsIDs: Bool { hasNamedLeg && !isNamed }
   /// The type and the fields.
   private var fields: JSONDocument
 
@@ -51,17 +58,20 @@ public struct LedgerOperation: Sendable {
       case .string(let id)? = stored["transaction_id"], !id.allSatisfy(\.isWhitespace)
     else { return nil }
     self.id = id
+    isNamed = true
     fields = .object((stored.members ?? []).filter { $0.name != "transaction_id" })
   }
 
   /// The operation with its id, as the HTTP API takes it. Store this text to send it later.
-  public var json: String { body.description }
+  /// A group that needs an id of yours and lacks it gets none here, so ``init(json:)`` refuses it.
+  public var json: String { (dropsIDs ? fields : body).description }
 
   /// Returns the same operation with this id. An application that must survive its own crash
   /// derives the id from what it has stored.
   public func with(id: String) -> LedgerOperation {
     var named = self
     named.id = id
+    named.isNamed = true
     return named
   }
 
@@ -104,6 +114,9 @@ public struct LedgerOperation: Sendable {
   /// blocked accounts.
   public func forced() -> LedgerOperation { setting("force", .bool(true)) }
 
+  /// Returns the same freezing or blocking, which may weaken a stricter state.
+  public func lifting() -> LedgerOperation { setting("lift", .bool(true)) }
+
   private func setting(_ name: String, _ value: JSONDocument) -> LedgerOperation {
     var changed: LedgerOperation = self
     changed.fields = fields.setting([name], to: value)
@@ -143,13 +156,6 @@ public struct LedgerOperation: Sendable {
 
   /// Moves what the hold with this id has reserved: `amount`, or all that remains.
   public static func capture(
-    _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true
-  ) -> LedgerOperation {
-    capture(hold, member: member, amount: amount, isFinal: isFinal, reference: nil)
-  }
-
-  /// Captures a hold, with a reference and metadata.
-  public static func capture(
     _ hold: String, member: Int? = nil, amount: ExactAmount? = nil, isFinal: Bool = true,
     reference: String? = nil, metadata: [String: String]? = nil
   ) -> LedgerOperation {
@@ -176,11 +182,6 @@ public struct LedgerOperation: Sendable {
   }
 
   /// Releases the hold with this id.
-  public static func void(_ hold: String, member: Int? = nil) -> LedgerOperation {
-    void(hold, member: member, reference: nil)
-  }
-
-  /// Releases a hold, with a reference and metadata.
   public static func void(
     _ hold: String, member: Int? = nil, reference: String? = nil, metadata: [String: String]? = nil
   ) -> LedgerOperation {
@@ -194,15 +195,8 @@ public struct LedgerOperation: Sendable {
 
   /// Moves money back along the payment, capture or group with this id.
   public static func refund(
-    _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil
-  ) -> LedgerOperation {
-    refund(payment, member: member, amount: amount, reference: reference, metadata: nil)
-  }
-
-  /// Refunds a payment, capture or group, with metadata.
-  public static func refund(
     _ payment: String, member: Int? = nil, amount: ExactAmount? = nil, reference: String? = nil,
-    metadata: [String: String]?
+    metadata: [String: String]? = nil
   ) -> LedgerOperation {
     Self(
       "refund",
@@ -227,16 +221,18 @@ public struct LedgerOperation: Sendable {
       ])
   }
 
-  /// Applies all of its members or none. Their own ids are not used.
+  /// Applies all of its members or none. If one of them has your id, the group needs one too.
   public static func group(
     _ members: [LedgerOperation], reference: String? = nil, metadata: [String: String]? = nil
   ) -> LedgerOperation {
-    Self(
+    var group = Self(
       "group",
       [
         "operations": .array(members.map(\.fields)), "reference": reference?.json,
         "metadata": metadata?.json,
       ])
+    group.hasNamedLeg = members.contains(where: \.isNamed)
+    return group
   }
 
   /// Adds metadata to the applied operation with this id.
@@ -279,17 +275,12 @@ public struct LedgerOperation: Sendable {
       .setting("state", "receive_only")
   }
 
-  /// Closes all days up to and including one, permanently.
-  public static func closePeriod(through day: String) -> LedgerOperation {
-    Self("close_period", ["through": day.json])
-  }
-
-  /// Closes a period, but only if its figures are still those of the trial balance with this
-  /// sequence.
-  public static func closePeriod(through day: String, unchangedSince sequence: Int)
+  /// Closes all days up to and including one, permanently. With a sequence, it does so only if the
+  /// figures are still those of the trial balance with that sequence.
+  public static func closePeriod(through day: String, unchangedSince sequence: Int? = nil)
     -> LedgerOperation
   {
-    Self("close_period", ["through": day.json, "unchanged_since": sequence.json])
+    Self("close_period", ["through": day.json, "unchanged_since": sequence?.json])
   }
 
   /// Defines a currency outside ISO 4217.

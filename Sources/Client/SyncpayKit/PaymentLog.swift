@@ -24,7 +24,7 @@ public struct LoggedPayment: Hashable, Sendable {
   public let receiver: String
   /// The amount in the currency's minor unit: cents for USD. Of an applied payment with
   /// balancing it is what moved, which may be 0.
-  public let minorUnits: Int64
+  public let minorUnits: Int128
   /// The currency's code.
   public let currency: String
   /// Decimals of the currency's minor unit: 2 for USD, 0 for JPY.
@@ -49,20 +49,6 @@ public struct LoggedPayment: Hashable, Sendable {
   public var isApplied: Bool { outcome == OutcomeCode.applied.name }
 }
 
-/// A payment in a log, with an amount of up to 128 bits. It has all other members of
-/// ``LoggedPayment`` too.
-@dynamicMemberLookup public struct WideLoggedPayment: Hashable, Sendable {
-  /// The amount in the currency's minor unit.
-  public let minorUnits: Int128
-  /// Its own amount means something only if it equals ``minorUnits``.
-  fileprivate let rest: LoggedPayment
-
-  /// Another member of ``LoggedPayment``.
-  public subscript<Value>(dynamicMember member: KeyPath<LoggedPayment, Value>) -> Value {
-    rest[keyPath: member]
-  }
-}
-
 /// The payments in the data directories of one or more nodes, in copies of them, or in a backup.
 ///
 /// Every byte read is checked against its hash. The nodes may be running. Nothing is changed. If a
@@ -80,22 +66,7 @@ public struct PaymentLog {
   /// Calls `body` with each payment in log order, until it returns false. Captures, refunds and
   /// members of groups count as payments if they were applied. The memory used does not
   /// grow with the number of payments, except for the ledger that decides their outcomes.
-  ///
-  /// Throws at a payment whose amount an `Int64` cannot hold: see ``forEachWidePayment(_:)``.
   public func forEachPayment(_ body: (LoggedPayment) -> Bool) throws(SyncpayError) {
-    var tooWide: WideLoggedPayment?
-    try forEachWidePayment { payment in
-      if Int64(exactly: payment.minorUnits) == nil { tooWide = payment }
-      return tooWide == nil && body(payment.rest)
-    }
-    guard let tooWide else { return }
-    throw SyncpayError(
-      description: "The payment \(tooWide.id) has \(tooWide.minorUnits) minor units of "
-        + "\(tooWide.currency), more than an Int64 holds; use forEachWidePayment.")
-  }
-
-  /// The same for amounts of any size.
-  public func forEachWidePayment(_ body: (WideLoggedPayment) -> Bool) throws(SyncpayError) {
     try translated { () throws(AuditError) in
       let committed = log.committed
       _ = try log.replay(through: log.lastIndex, listing: .stepped) {
@@ -109,7 +80,7 @@ public struct PaymentLog {
               Payment(draft: draft, stamp: client.stamp), event.outcome,
               sequence: event.sequence.rawValue, isCommitted: header.index <= committed)
             if let step { (logged.type, logged.member) = (step.type.name, step.member) }
-            return body(WideLoggedPayment(minorUnits: draft.amountMinorUnits, rest: logged))
+            return body(logged)
           }
           if let draft = client.payment(moved: event.outcome.movedMinorUnits, in: records) {
             guard passes(draft, nil) else { return .stop }
@@ -134,7 +105,7 @@ extension LoggedPayment {
     id = draft.id.text
     sender = String(decoding: draft.sender, as: UTF8.self)
     receiver = String(decoding: draft.receiver, as: UTF8.self)
-    minorUnits = Int64(clamping: draft.amountMinorUnits)
+    minorUnits = draft.amountMinorUnits
     (currency, currencyDecimals) = (draft.currency.code, draft.currency.exponent)
     self.outcome = outcome.code.name
     node = stamp.node.rawValue

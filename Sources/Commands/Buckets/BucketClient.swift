@@ -55,10 +55,6 @@ package final class BucketClient: Sendable {
     let variable: BucketSettings.Variables = { name in
       getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
-    if case let probe = StoreDocument(Array("<a/>".utf8)), probe.root.isEmpty {
-      throw .settings(
-        "reading an object store's XML responses needs the library Expat: install libexpat1.")
-    }
     bucket = url.bucket
     self.patience = patience
     settings = try BucketSettings(bucket: bucket, variable)

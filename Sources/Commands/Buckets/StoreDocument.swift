@@ -16,7 +16,7 @@ package struct StoreDocument: Sendable {
     var text = [UInt8]()
     var root = ""
     do throws(FileFault) {
-      let reader = try XMLReader()
+      let reader = XMLReader()
       // During a long request, S3 sends spaces.
       for (_, event) in try reader.read(Array(bytes.drop { $0 <= 0x20 })) + reader.read([]) {
         switch event {

@@ -88,15 +88,16 @@ package struct NodeArguments: ParsableArguments {
     loaded.distortion = distortion
     if check {
       do { try await loaded.checkFiles() } catch { throw failure("\(error)") }
+      // The start may add it by a flag, as `syncpay cluster start` does.
+      if let sentence = loaded.missingDirectory { complaints.write(sentence, isWarning: true) }
       return Terminal.line("the settings are valid")
     }
+    if let sentence = loaded.missingDirectory { throw failure(sentence) }
     raiseDescriptorLimit()
     if let problem = descriptorProblem { throw failure(problem) }
     HostMemory.keepFreed()
     // Closing the terminal does not end the node.
     signal(SIGHUP, SIG_IGN)
-    // No other user may open the administration socket, or anything else that the node creates.
-    _ = umask(umask(0o077) | 0o007)
     let logger: Logger = beginLog(loaded)
     defer { LogQueue.standardError.flush() }
     if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }

@@ -1,3 +1,4 @@
+import HostFiles
 package import ArgumentParser
 import BuildInfo
 import Bytes
@@ -36,6 +37,7 @@ package enum CommandLineTool {
   ) async {
     CrashMessage.prepare { "\(root.configuration.commandName ?? "syncpay"): \($0)" }
     Terminal.endOnSignalsInContainer()
+    FileModes.restrict()
     refuseInvalidText()
     let typed = TypedCommand(
       Array(CommandLine.arguments.dropFirst()), of: root, shared: sharedOptions)
@@ -44,6 +46,10 @@ package enum CommandLineTool {
       exit(ExitReason.usage.rawValue)
     }
     var command = parse(typed, as: root)
+    if let name = typed.overriddenOption(in: command, of: root, except: sharedOptions) {
+      Terminal.complain("\(name.printable) is given twice with different values; pass it once.")
+      exit(ExitReason.usage.rawValue)
+    }
     do {
       guard var waiting = command as? any AsyncParsableCommand else { return try command.run() }
       try await waiting.run()

@@ -56,6 +56,30 @@ package struct TypedCommand {
 
   private static func name(of word: String) -> String { String(word.prefix { $0 != "=" }) }
 
+  /// Returns an option that is given with different values, of which the parser has dropped the
+  /// first. `parsed` is the result for all arguments. The `shared` options may be overridden.
+  package func overriddenOption(
+    in parsed: any ParsableCommand, of root: any ParsableCommand.Type, except shared: Set<String>
+  ) -> String? {
+    var first: [String: (words: Range<Int>, value: String)] = [:]
+    var repeatable: Set<String> = shared
+    for (place, word) in arguments.prefix(while: { $0 != "--" }).enumerated()
+    where word.hasPrefix("--") {
+      let name: String = Self.name(of: word)
+      let words: Range<Int> = place..<min(place + (word == name ? 2 : 1), arguments.count)
+      let value: String = arguments[words].joined(separator: "=")
+      guard let earlier = first[name] else {
+        first[name] = (words, value)
+        continue
+      }
+      guard earlier.value != value, repeatable.insert(name).inserted else { continue }
+      var rest: [String] = arguments
+      rest.removeSubrange(earlier.words)
+      if let same = try? root.parseAsRoot(rest), "\(same)" == "\(parsed)" { return name }
+    }
+    return nil
+  }
+
   /// The first option that the command does not have, with a message. The parser names it only if
   /// nothing else is wrong, but a mistyped option usually leaves a required one missing.
   package var unknownOption: (name: String, message: String)? {

@@ -33,6 +33,7 @@ func attach(_ path: String, allowsDamage: Bool = false) throws -> BucketHistory?
   do throws(BucketError) {
     if BucketURL.isMeant(by: path) { return try backups.attach(path, allowsDamage: allowsDamage) }
     try BucketHistory.requireNoDownload(at: path)
+    FileModes.follow(source: path)
     return nil
   } catch {
     throw complain(of: error, isVerdict: allowsDamage)

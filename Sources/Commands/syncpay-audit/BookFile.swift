@@ -5,7 +5,7 @@ import Glibc
 import HostFiles
 import PlainText
 import LedgerRecords
-import HostLibraries
+import SQLite
 
 /// Why an export cannot be written.
 struct BookExportError: Error {

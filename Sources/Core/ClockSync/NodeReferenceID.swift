@@ -3,8 +3,6 @@
 /// RFC 5905 §7.3 uses addresses for that, but nodes may share one. So the id is made of the node's
 /// data directory id. It begins with 253, so no client takes it for its own IPv4 address.
 package enum NodeReferenceID {
-  /// The reference id "SYNC", which all nodes of earlier versions send.
-  private static let common: UInt32 = 0x5359_4e43
   private static let prefix: UInt32 = 253
 
   /// Returns the id of the node with this data directory.
@@ -19,7 +17,7 @@ package enum NodeReferenceID {
   /// stratum 16 means unsynchronized.
   package static func mayLoop(_ sample: ClockSample, members: [UInt64]) -> Bool {
     let id: UInt32 = sample.referenceID
-    guard id == common || id >> 24 == prefix else { return false }
+    guard id >> 24 == prefix else { return false }
     return sample.stratum >= ClockDiscipline.stratumMax
       || members.contains { $0 != 0 && of(directoryID: $0) == id }
   }

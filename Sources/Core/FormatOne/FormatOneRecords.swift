@@ -62,9 +62,11 @@ package enum FormatOneRecords {
     return (writer.bytes, ends)
   }
 
-  /// Returns whether a kind is an operation other than the plain payment. Format 1 has none.
-  private static func isOperation(_ kind: UInt8) -> Bool {
-    EventKind(rawValue: kind).map { $0.featureLevel >= FeatureLevel.accounts } ?? false
+  /// Returns whether a kind is an operation other than the plain payment, or another kind that came
+  /// with or after those. Format 1 has none.
+  private static func isOperation(_ number: UInt8) -> Bool {
+    guard let kind = EventKind(rawValue: number) else { return false }
+    return number > EventKind.access.rawValue || kind.isFromClient && kind != .payment
   }
 
   /// Copies the body of a membership change, and adds or removes the empty key of each member.

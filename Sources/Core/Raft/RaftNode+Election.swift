@@ -52,7 +52,7 @@ extension RaftNode {
     }
     ballot.record(position: position, isGranted: isGranted)
     state = .preCandidate(ballot)
-    if ballot.outcome(in: voterSet) == .won { becomeCandidate(isTransfer: false, into: &effects) }
+    if outcome(of: ballot) == .won { becomeCandidate(isTransfer: false, into: &effects) }
   }
 
   /// Votes at most once in a term, and only for a candidate whose log is at least as up to date as
@@ -85,7 +85,7 @@ extension RaftNode {
     guard isCurrentResponse(term: answered, into: &effects) else { return }
     guard case .candidate(var ballot) = state, mayElect(last) else { return }
     ballot.record(position: position, isGranted: isGranted)
-    switch ballot.outcome(in: voterSet) {
+    switch outcome(of: ballot) {
     case .open: state = .candidate(ballot)
     case .won: becomeLeader(into: &effects)
     case .lost: becomeFollower(term: term, leader: nil, into: &effects)
@@ -97,6 +97,12 @@ extension RaftNode {
   private func mayLead(_ peerLast: EntryID) -> Bool {
     voteRestriction == nil && mayElect(peerLast) && peerLast.isAtLeastAsUpToDate(as: last)
       && peerLast.isAtLeastAsUpToDate(as: voteFloor)
+  }
+
+  private func outcome(of ballot: Ballot) -> VoterSet.Outcome {
+    let outcome: VoterSet.Outcome = ballot.outcome(in: voterSet)
+    guard foundsUnanimously, last.index == .zero, outcome == .won else { return outcome }
+    return ballot.grantedCount < voterSet.voters.count ? .open : .won
   }
 
   /// Whether ``mayFound`` allows a leader whose log ends there.

@@ -58,6 +58,9 @@ package struct RaftNode: Sendable {
   /// Whether this node may help to elect a leader with an empty log, itself included. Such a leader
   /// begins a new history.
   package var mayFound = true
+  /// Whether this node needs the votes of all voters while its log is empty. A voter with any entry
+  /// refuses, so a majority that has lost its disks begins no second history.
+  package var foundsUnanimously: Bool = false
   /// Whether the caller finds this node unable to lead. It then starts no campaign, but still
   /// votes.
   package var isWithdrawn: Bool = false

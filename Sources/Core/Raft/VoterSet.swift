@@ -143,6 +143,8 @@ struct Ballot: Hashable, Sendable {
     if isGranted { granted |= bit } else { refused |= bit }
   }
 
+  var grantedCount: Int { granted.nonzeroBitCount }
+
   /// The state of the vote in `voterSet`.
   func outcome(in voterSet: VoterSet) -> VoterSet.Outcome {
     voterSet.outcome(granted: granted, refused: refused)

@@ -20,6 +20,9 @@ extension Replica {
       sequencer.building == nil, state.cluster.trustsTime(of: now), state.last.term == raft.term,
       lastExpiries.map({ $0.term < raft.term || $0.index <= state.last.index }) ?? true
     else { return }
+    // The ledger trusts the clock of a single node, which may be wrong after a restart.
+    let isConfirmed: Bool = now.provesTime && now.reading.reference == .external
+    if configuration.hasTimeServers, raft.membership.voters.count == 1, !isConfirmed { return }
     var due: [StepID] = []
     if !isLedgerAway {
       due = ledger.state.ledger.dueHolds(by: time, limit: Self.expiryCountMax)

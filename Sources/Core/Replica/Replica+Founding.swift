@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import Raft
 import SegmentLog
 
@@ -7,19 +7,14 @@ package enum Founding: Hashable, Sendable {
   /// The node never begins a ledger. It does not vote either, because it may have lost its earlier
   /// votes.
   case never
-  /// The node first tries to reach every other member, and proceeds if none has a ledger.
-  case afterTries
+  /// The node proceeds only together with all first members, and only if all their logs are empty.
+  case withAll
   /// The node proceeds without any check. This is for callers that report no connections.
   case atOnce
 }
 
 /// The result of an attempt to connect to a member.
 package enum ConnectionAttempt: Hashable, Sendable {
-  /// No connection could be established.
-  case failed
-  /// A node of this cluster runs at its address and may have a ledger: it is starting, or it has
-  /// another number.
-  case undecided
   /// The member has applied batches.
   case hasLedger
   /// The member refuses this node's key or data directory.
@@ -28,16 +23,7 @@ package enum ConnectionAttempt: Hashable, Sendable {
 
 /// What a node with an empty log knows of the other members.
 struct BootstrapGate {
-  /// The number of ticks after the start in which failed attempts do not count: the nodes of a
-  /// cluster seldom start at the same moment.
-  static let graceTicks = 200
-  /// The number of ticks that a connected member has to report its ledger.
-  static let reportTicks = 20
-
-  /// For each member, the tick after which this node no longer waits for it.
-  var triedFrom: [NodeID: Int] = [:]
-  /// The tick from which on failed attempts count, if that is later than ``graceTicks``.
-  var failsFrom: [NodeID: Int] = [:]
+  var connected: Set<NodeID> = []
   var withLedger: Set<NodeID> = []
   /// Whether a member with a ledger has refused this node.
   var isRefused = false
@@ -52,17 +38,17 @@ extension Replica {
   /// Whether this node may not begin a ledger, and must wait to receive one from another node.
   package var isBarredFromFounding: Bool { isEmptyFounder && configuration.founding == .never }
 
+  /// The first members that this node cannot reach, and without which it begins no ledger.
+  package var awaitedFounders: [NodeID] {
+    guard isEmptyFounder else { return [] }
+    return configuration.raft.initial.voters.filter { $0 != id && !founding.connected.contains($0) }
+  }
+
   mutating func take(
     _ result: ConnectionAttempt, of peer: NodeID, into effects: inout [ReplicaEffect]
   ) {
     guard isEmptyFounder, configuration.raft.initial.isVoter(peer) else { return }
     switch result {
-    case .failed:
-      guard tick >= founding.failsFrom[peer] ?? BootstrapGate.graceTicks else { return }
-      founding.triedFrom[peer] = tick
-    case .undecided:
-      founding.triedFrom[peer] = nil
-      founding.failsFrom[peer] = tick + BootstrapGate.graceTicks
     case .hasLedger: founding.withLedger.insert(peer)
     case .refused:
       guard founding.withLedger.contains(peer), !founding.isRefused else { return }
@@ -74,7 +60,7 @@ extension Replica {
 
   /// Notes a new connection, or with `isUp` false its end.
   mutating func noteFounding(_ peer: NodeID, isUp: Bool, into effects: inout [ReplicaEffect]) {
-    founding.triedFrom[peer] = isUp ? tick + BootstrapGate.reportTicks : nil
+    if isUp { founding.connected.insert(peer) } else { founding.connected.remove(peer) }
     reviewFounding()
     // A greeting reveals a ledger through its last membership change, which a log converted from
     // format 1 may lack.
@@ -84,13 +70,11 @@ extension Replica {
 
   mutating func reviewFounding() {
     guard raft.last.index == .zero else { return }
-    let isTried = configuration.raft.initial.voters.allSatisfy {
-      $0 == id || founding.triedFrom[$0] ?? .max <= tick
-    }
+    raft.foundsUnanimously = configuration.founding == .withAll
     raft.mayFound =
       switch configuration.founding {
       case .never: false
-      case .afterTries: isTried && founding.withLedger.isEmpty
+      case .withAll: awaitedFounders.isEmpty && founding.withLedger.isEmpty
       case .atOnce: true
       }
   }

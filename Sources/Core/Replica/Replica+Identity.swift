@@ -37,7 +37,9 @@ extension Replica {
     {
       return .refused(.otherKey)
     }
-    guard identity.featureLevel >= appliedLevel else { return .refused(.versionTooOld) }
+    guard identity.featureLevel >= max(appliedLevel, FeatureLevel.base) else {
+      return .refused(.versionTooOld)
+    }
     // A connected peer has announced later histories than the one in its greeting.
     let history: PeerHistory? =
       levels.connected[peer] == nil ? identity.history : histories.peers[peer]

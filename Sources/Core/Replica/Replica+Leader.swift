@@ -218,7 +218,8 @@ extension Replica {
 
   var mayPropose: Bool {
     func distance(_ index: LogIndex) -> Int { Int(raft.last.index.rawValue - index.rawValue) }
-    return raft.role == .leader && !raft.isTransferring
+    return raft.role == .leader && !raft.isTransferring && logLevel >= FeatureLevel.base
+      && owedRules == nil
       && distance(raft.commit) < configuration.batchesInFlightMax
       && distance(min(raft.durable, raft.last.index)) < configuration.batchesUnsyncedMax
       && distance(state.last.index) < configuration.batchesUnappliedMax

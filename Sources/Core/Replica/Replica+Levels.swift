@@ -1,6 +1,7 @@
 import LedgerRecords
 package import Bytes
 import HybridTime
+import Ledger
 import Raft
 import SegmentLog
 
@@ -43,8 +44,6 @@ extension Replica {
   /// Records the feature level of a batch that was appended to the log, if it sets one.
   mutating func noteLevel(of batch: Batch) {
     if let level = batch.raisedLevel { levels.append(raise: level, at: batch.index) }
-    // A node that joins later receives the first batch when it is committed.
-    if batch.index == LogIndex(1) { levels.isFounding = raft.commit == .zero }
   }
 }
 
@@ -62,9 +61,8 @@ extension Replica {
   /// Returns the result of a request that must not be passed to the leader, because this node or
   /// the leader would not understand it, or nil if it may be passed on.
   func resultWithoutLeader(_ request: OperatorRequest, leader: NodeID) -> OperatorResult? {
-    var needed = neededLevel(for: request)
+    let needed = neededLevel(for: request)
     guard needed > appliedLevel else { return request.isRaise ? .done(state.last.index) : nil }
-    if request.isRaise { needed = max(needed, FeatureLevel.levelRequests) }
     if let shortfall = shortfall(of: [id, leader], below: needed) {
       return .notUpgraded(shortfall)
     }
@@ -110,34 +108,29 @@ extension Replica {
     _ = propose(.policy(change), reading: reading, into: &effects)
   }
 
-  /// On the leader of a new cluster: writes the level that all members have, once all have
-  /// responded. A member that was upgraded meanwhile counts with its earlier level.
+  /// On the leader: writes the log's level if that is below ``Ledger/FeatureLevel/base``. No peer
+  /// has a lower one, so this needs only a majority. Until then the leader writes no other event.
+  ///
+  /// A new ledger gets the highest level that the members seen so far allow. A log of the first
+  /// level has no operations but payments, so without those nobody needs a way back.
   mutating func writeFirstLevel(reading: ClockReading, into effects: inout [ReplicaEffect]) {
-    guard levels.isFounding else { return }
-    let level = min(configuration.features.level, levels.lowestAnnounced)
-    levels.isFounding = level > appliedLevel
-    guard raft.role == .leader, !raft.isTransferring, isRouteKnown, level > logLevel,
-      obstacleToRaise(to: level) == nil
+    guard raft.role == .leader, !raft.isTransferring, isRouteKnown, logLevel < FeatureLevel.base
     else { return }
-    raise(to: level, reading: reading, into: &effects)
+    let isNew: Bool = logLevel == FeatureLevel.first && state.counts.noted == state.counts.events
+    let level: Int64 = min(configuration.features.level, levels.lowestAnnounced)
+    raise(to: isNew ? level : FeatureLevel.base, reading: reading, into: &effects)
   }
 
   /// Returns whether the log may hold an event that this node proposes by itself. Such an event
   /// never raises the level: it waits, and the node reports that once.
   mutating func mayLogOwn(_ event: some EventContent, into effects: inout [ReplicaEffect]) -> Bool {
     let needed = event.featureLevel
-    guard needed > appliedLevel else { return true }
-    noteMissingLevel(needed, for: type(of: event).name, into: &effects)
+    guard needed > max(appliedLevel, FeatureLevel.base) else { return true }
+    if needed > logLevel, levels.reportedMissing != needed {
+      effects.append(.note(.levelMissing(needed, kind: type(of: event).name)))
+      levels.reportedMissing = needed
+    }
     return false
-  }
-
-  /// Reports once that an event of this kind waits for a level, unless that is being committed.
-  mutating func noteMissingLevel(
-    _ needed: Int64, for kind: String, into effects: inout [ReplicaEffect]
-  ) {
-    guard needed > logLevel, levels.reportedMissing != needed else { return }
-    effects.append(.note(.levelMissing(needed, kind: kind)))
-    levels.reportedMissing = needed
   }
 }
 
@@ -159,7 +152,7 @@ extension Replica {
 
   /// On the leader: whether the log's level allows forwarded records that state this level.
   func mayLog(_ records: [UInt8], stated: Int64) -> Bool {
-    configuration.features.level(of: records, stated: stated) <= logLevel
+    configuration.features.level(of: records, stated: stated) <= max(logLevel, FeatureLevel.base)
       || configuration.features.canary == .logsAboveLevel
   }
 
@@ -169,8 +162,10 @@ extension Replica {
     guard !held.isEmpty else { return }
     let level = appliedLevel
     let limit = tick - configuration.answerTicksMax
-    for submission in held.remove(where: { $0.level <= level }) {
+    for var submission in held.remove(where: { $0.level <= level }) {
       held.askTick = tick
+      // By the reading at its arrival, the log's time would seem to be ahead of this node's clock.
+      submission.reading = reading
       submit(submission, into: &effects)
     }
     refuse(held.remove { $0.tick <= limit }, because: .noLeader, into: &effects)
@@ -214,7 +209,10 @@ extension Replica {
   /// `stated` is the level that its records need.
   func levelFault(of batch: Batch, stated: Int64, after level: Int64) -> String? {
     let needed = configuration.features.level(of: batch.records, stated: stated)
-    guard needed <= level else { return "needs feature level \(needed) in a log of level \(level)" }
+    // A node that catches up also receives the batches from before the log had the base level.
+    guard needed <= max(level, FeatureLevel.base) else {
+      return "needs feature level \(needed) in a log of level \(level)"
+    }
     guard let raised = batch.raisedLevel else { return nil }
     guard raised >= level else { return "lowers the feature level" }
     return raised > configuration.features.level

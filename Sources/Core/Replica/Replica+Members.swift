@@ -71,6 +71,7 @@ extension Replica {
     guard isRouteKnown, !raft.isTransferring, raft.last.index == raft.commit || canPropose else {
       return answer(asker, .refused(.notReady), into: &effects)
     }
+    writeFirstEvents(reading: reading, into: &effects)
     do throws(OperatorRefusal) {
       if let shortfall = shortfall(of: request.newcomers, below: logLevel) {
         return answer(asker, .notUpgraded(shortfall), into: &effects)
@@ -269,13 +270,11 @@ extension Replica {
   }
 
   /// The members with the names and client addresses that their nodes announce. A node cannot take
-  /// a name that another member has, and texts wait for the feature level that they need.
+  /// a name that another member has.
   private func announced(_ members: [ClusterMember]) -> [ClusterMember] {
     var members = members
     for position in members.indices {
-      guard let identity = identities[members[position].id],
-        FeatureLevel.of(texts: identity.name, identity.clientAddress) <= appliedLevel
-      else { continue }
+      guard let identity = identities[members[position].id] else { continue }
       if !identity.clientAddress.isEmpty {
         members[position].clientAddress = identity.clientAddress
       }
@@ -337,7 +336,9 @@ extension Replica {
   mutating func propose(
     _ event: LogEvent, reading: ClockReading, into effects: inout [ReplicaEffect]
   ) -> EntryID {
-    precondition(event.content.featureLevel <= logLevel, "the level is raised before its use")
+    precondition(
+      event.content.featureLevel <= max(logLevel, FeatureLevel.base),
+      "the level is raised before its use")
     var writer = ByteWriter(capacity: 256)
     event.encode(into: &writer)
     var batch = OpenBatch()

@@ -47,10 +47,10 @@ extension Replica {
   /// Answers the reads whose index has been applied, if the applied log is the leader's.
   mutating func answerReads(into effects: inout [ReplicaEffect]) {
     guard reads.count > 0 else { return }
-    let isPrefix: Bool = state.last.index <= matchedIndex && historyObstacle == nil
-    guard isPrefix || configuration.historyCanary == .trustsEqualIndexes else { return }
+    guard state.last.index <= matchedIndex, historyObstacle == nil else { return }
     for read in reads.takeReady(applied: state.last.index) {
       switch read.purpose {
+      case .catchingUp where awaitsFirstRules: reads.add(.catchingUp, tick: tick)
       case .catchingUp: hasCaughtUp = true
       case .read(let token): effects.append(.answerRead(ReadAnswer(token: token, result: .granted)))
       case .outcomes(let answer): effects.append(.settle(answer))

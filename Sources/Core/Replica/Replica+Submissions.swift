@@ -61,7 +61,7 @@ extension Replica {
       guard held.recordCount < configuration.pendingPaymentsMax else {
         return answer(refusals(of: records, because: .overloaded))
       }
-      return held.add(submission, level: level, tick: tick)
+      return held.add(submission, stamped: stamped, level: level, tick: tick)
     }
     pendingRecords.add(submission, stamp: stamp, stamped: stamped, isNew: isNew, tick: tick)
   }
@@ -176,7 +176,7 @@ extension Replica {
   /// Stamps a beacon, which states that no earlier event of this node is in flight. Does nothing if
   /// payments are pending.
   mutating func beacon(reading: ClockReading, into effects: inout [ReplicaEffect]) {
-    guard pendingRecords.count == 0 else { return }
+    guard pendingCount == 0 else { return }
     beaconReading = reading
     queue(Beacon(stamp: batchStamp(reading)), into: &effects)
   }

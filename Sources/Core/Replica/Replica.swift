@@ -119,6 +119,8 @@ package struct Replica {
   /// the result of everything that earlier leaders logged, and sends the payments that are still
   /// pending.
   var settledTerm = Term.zero
+  /// The latest term in which this node has written the first rules.
+  var firstRulesTerm: Term = .zero
   /// The last batch of this log that contains events.
   var lastEventful = LogIndex.zero
   /// The tick at which this node last appended a batch.
@@ -213,7 +215,7 @@ package struct Replica {
 
   /// Whether a submitted payment with this ID waits for its result on this node.
   package func pendingLookup(_ id: TransactionID) -> PendingLookup {
-    searches.contains(id) ? .known(true) : pendingRecords.lookup(id)
+    searches.contains(id) ? .known(true) : pendingRecords.lookup(id, alsoIn: held.lists)
   }
 
   /// Calls `body` with the ledger. Returns nil while the ledger stage has it. `body` must not apply
@@ -280,7 +282,7 @@ package struct Replica {
       learn(identity, of: peer, into: &effects)
       noteFounding(peer, isUp: true, into: &effects)
       match.forget(peer)
-      take(identity.knownHistory, of: peer, into: &effects)
+      take(identity.history, of: peer, into: &effects)
       // It may have changed since the greeting.
       if histories.announced != nil { effects.append(.send(.history(history), to: peer)) }
       if peer == raft.leader { pendingRecords.resendAll() }
@@ -313,13 +315,13 @@ package struct Replica {
     into effects: inout [ReplicaEffect]
   ) {
     askForReads(ticksOverdue: ticksOverdue)
+    writeFirstEvents(reading: reading, into: &effects)
     continueHeld(reading: reading, into: &effects)
     if isRouteKnown, mayPropose { _ = writeOwedMark(reading: reading, into: &effects) }
     if isRouteKnown {
       if raft.role == .leader { takeOwnPayments(into: &effects) } else { forward(into: &effects) }
     }
     continueChanges(reading: reading, into: &effects)
-    writeFirstLevel(reading: reading, into: &effects)
     proposeExpiries(reading: reading, into: &effects)
     if !fillsBatch || !hasShortBatch { closeBatches(reading: reading, into: &effects) }
     carryOut(batches: [], firstIndex: .zero, reading: reading, into: &effects)

@@ -31,6 +31,10 @@ package struct ReplicaConfiguration: Sendable {
   package var owedMarkCount: UInt32 = 0
   /// What an earlier run on this data directory has learned about a restore.
   package var outdatedness: Outdatedness?
+  /// The rules that this node, as the leader, logs before the first operation; nil for none.
+  package var firstRules: AccountRules?
+  /// The API key that is logged with ``firstRules``; nil for none.
+  package var firstKey: FirstKey?
   /// When this node helps to begin a new ledger.
   package var founding = Founding.atOnce
   /// Whether the running node gets missing files of results again, so that a start needs none.
@@ -77,6 +81,8 @@ package struct ReplicaConfiguration: Sendable {
   package var pendingReadsMax = 20_000
   /// Ticks after which a read that could not be confirmed is refused.
   package var readTicksMax = 300
+  /// Whether the node has time servers. As the only voter it then expires no hold by its own clock.
+  package var hasTimeServers = false
   /// Ticks after which a payment without a result is answered as in doubt.
   package var answerTicksMax = 500
   /// Most ticks that the end of a change of members waits for signatures of the old voters. Voters

@@ -39,7 +39,10 @@ enum PaymentFileFuzzing {
     var selected: ReadingOptions = signed
     selected.selections = RowSelection.all([("state", "posted")])
     selected.dateColumn = "6"
-    for options in [signed, journal, selected] {
+    var worded: ReadingOptions = journal
+    worded.isDebit = ["d": true, "c": false]
+    worded.hasMinorUnits = true
+    for options in [signed, journal, selected, worded] {
       guard var file = try? PaymentFile(FileInput(bytes), options, heldCountMax: 2),
         let payments = try? file.next(countMax: .max)
       else { continue }
@@ -71,12 +74,14 @@ enum PaymentFileFuzzing {
 
   /// Checks that the payments that can be made are read again as they are written.
   private static func checkCopy(_ payments: [ReadPayment], isJSON: Bool) {
-    let header = (PaymentFile.columns + PaymentFile.addedColumns).joined(separator: ",")
     var options = ReadingOptions()
     options.allowsSpreadsheetIDs = true
     options.allowsSimilarNames = true
     for payment in payments where !drafts([payment]).isEmpty {
-      let copy = isJSON ? payment.json : "\(header)\n\(payment.csv),,,"
+      let dates: [String] = payment.day == nil ? [] : [PaymentFile.dateField]
+      let header = (PaymentFile.columns + dates + PaymentFile.addedColumns).joined(separator: ",")
+      let copy =
+        isJSON ? String(decoding: payment.body, as: UTF8.self) : "\(header)\n\(payment.csv),,,"
       let again = read(FileInput(Array(copy.utf8)), options)
       precondition(
         again.map { drafts($0.payments) } == drafts([payment]), "a copy has the same payments")
@@ -102,6 +107,8 @@ enum PaymentFileSeeds {
       + "a,b,1,EUR,draft,1700000000\nb,a,2,EUR,posted,01/15/24\n",
     "transaction_id,account,debit,credit,currency,date\nj,a,5.00,,EUR,3. Okt. 2025\n"
       + "j,b,-,4,EUR,\nj,c,,1,€,\nk,a,1,1,JPY,\n",
+    "transaction_id,date,account,amount,way\n2,2025-01-03,a,500,D\n1,2025-01-02,a,70,C\n"
+      + "2,2025-01-03,b,400,C\n,,c,100,C\n1,2025-01-02,d,70,D\n",
     "txnidx,date,status,description,account,amount,commodity\n1,2022-01-03,*,x,a:b,\"1,5\",EUR\n"
       + "1,2022-01-03,*,x,c,-1.50,EUR\n",
     "sender,receiver,amount,currency,date\na,DE89370400440532013000,5,EUR,02 Jan 26\n",

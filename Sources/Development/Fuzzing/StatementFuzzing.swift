@@ -5,6 +5,7 @@ import Reconciliation
 /// Fuzzing of the readers of `syncpay reconcile`, and of what it does with their statements.
 enum StatementFuzzing {
   static func run(_ bytes: [UInt8]) {
+    _ = ProposalStamp(text: String(decoding: bytes.prefix(200), as: UTF8.self))
     _ = try? DecidedMatch.all(in: FileInput(bytes))
     _ = try? ProposalRule.all(in: FileInput(bytes), currency: "USD")
     let header: [UInt8] = Array((StatedBalance.columns.joined(separator: ",") + "\n").utf8)
@@ -100,7 +101,9 @@ enum StatementFuzzing {
     """,
     "Date,Amount,Type,Status\n01/13/2026,$5,debit,Posted\n01/14/2026,(2.50) CR,credit,Pending\n",
     "#\ncolumn sign=Type\nsigns column\nword debit=x\nwritten fee=negative\ndate-order mdy\n",
+    "sequence 7 window 5 from 2026-01-01 through 2026-01-31 rows 0a1b2c3d",
     "bank_id;ledger_id;note\n20260102-0123456789;'-a#1;\n;b;why\n",
-    "text,code,direction,amount_max,account\nb,,,,x\nfee,105,out,\"1,000.50\",\n,debit,,$5,\n",
+    "text,code,direction,amount_max,account\n"
+      + "b,,in,99,x\nfee,105,out,\"1,000.50\",\n,debit,out,$5,\n",
   ].map { Array($0.utf8) }
 }

@@ -72,6 +72,7 @@ extension ModelLedger {
   mutating func hold(_ hold: HoldOperation) -> Fault? {
     if let fault = fault(of: hold.rest, in: hold.accounts[0].currency) { return fault }
     let (keys, amount) = (hold.accounts, amount(of: hold.payment))
+    if hold.payment.isAll, amount > hold.payment.minorUnits { return (.aboveAmountMax, nil) }
     take(amount, in: keys[0].currency, for: hold.rest)
     if let fault = fault(from: keys[0], to: keys[1], amount, isForced: hold.isForced, hold: present)
     {
@@ -93,8 +94,13 @@ extension ModelLedger {
     return steps[id].map { (id, $0) }
   }
 
-  private func covers(_ prefixes: [[UInt8]]?, _ key: AccountKey) -> Bool {
-    prefixes?.contains { key.name.starts(with: $0) } ?? true
+  func covers(_ prefixes: [[UInt8]]?, _ key: AccountKey) -> Bool {
+    prefixes?.contains { prefix in
+      guard featureLevel >= 10, !prefix.isEmpty else { return key.name.starts(with: prefix) }
+      let slash = UInt8(ascii: "/")
+      return (key.name + [slash]).starts(with: prefix.last == slash ? prefix : prefix + [slash])
+        && key.name.count >= prefix.count
+    } ?? true
   }
 
   /// Returns why a hold cannot be captured or voided.
@@ -146,7 +152,8 @@ extension ModelLedger {
     return nil
   }
 
-  mutating func capture(_ capture: CaptureOperation, _ scope: OperationScope?) -> Fault? {
+  mutating func capture(_ capture: CaptureOperation, of whole: ClientOperation) -> Fault? {
+    let scope: OperationScope? = whole.scope
     if let fault = fault(of: find(capture.hold)?.step, scope),
       fault.0 == .holdUnknown || !capture.isForced || capture.amount == nil && capture.rest == nil,
       fault.0 != .holdCaptured || capture.rest == nil
@@ -161,7 +168,10 @@ extension ModelLedger {
     let before = hold.state == .open ? hold.amount - hold.used : 0
     if let fault = fault(of: capture.rest, in: keys[0].currency) { return fault }
     if let asked = units(of: capture.rest, in: keys[0].currency) {
-      moved = capture.isForced ? asked : min(asked, before)
+      let isFollowed: Bool = whole.members.dropFirst((member ?? 0) + 1).contains {
+        $0 is CaptureOperation && $0.isForced && $0.rest != nil
+      }
+      moved = capture.isForced && !(isFollowed && featureLevel >= 10) ? asked : min(asked, before)
     }
     take(moved, in: keys[0].currency, for: capture.rest)
     // Only a leg that takes nothing can meet a closed account, which has no open hold.

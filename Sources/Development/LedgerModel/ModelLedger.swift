@@ -51,6 +51,7 @@ package struct ModelLedger {
     var floor = AccountFloor.byRule
     var ceiling: Int128?
     var status = AccountStatus.open
+    var isOpened: Bool = true
     var version: UInt64 = 1
     var metadataSequence: UInt64 = 0
     /// The spending limits, by ascending period.
@@ -70,7 +71,7 @@ package struct ModelLedger {
         && (sums.heldIn, sums.heldOut) == (last.heldIn, last.heldOut)
         && (terms.floor, terms.ceiling, terms.status, terms.version)
           == (floor, ceiling, status, version)
-        && terms.metadataSequence.rawValue == metadataSequence
+        && terms.metadataSequence.rawValue == metadataSequence && terms.isUnopened != isOpened
         && spending.elementsEqual(state.allowances?.all ?? []) { $0.agrees(with: $1) }
     }
   }
@@ -102,7 +103,11 @@ package struct ModelLedger {
   /// For each currency code, the total that has counted toward `balance_overflow`.
   package var turnovers: [String: Int128] = [:]
   private var mayOverdraw = true
-  private var paymentsOpenAccounts = true
+  /// The rule `accounts.open`.
+  private var creation: String = "yes"
+  private var permissions: [String: [AccessRule]] = [:]
+  /// The principal of the operation that is being applied.
+  private var principal: String?
   /// All holds, payments and captures.
   package internal(set) var steps: [StepID: Step] = [:]
   /// The open holds.
@@ -150,6 +155,7 @@ package struct ModelLedger {
     var cursor = RecordCursor(span)
     var changes: [PolicyChange] = []
     var newZone: BookZone?
+    var newPermissions: [String: [AccessRule]] = permissions
     let isGood = [.synchronized, .holdover].contains(stamp.reading.status)
     clock = isGood && stamp.reading.reference != .local || voterCount == 1 ? stamp : nil
     startTimeouts()
@@ -170,15 +176,18 @@ package struct ModelLedger {
         zoneSequence = sequence
       case .membership(let change): voterCount = change.voters.count + change.outgoing.count
       case .expiry(let expiry): code = expire(expiry.hold) ? .applied : .noted
-      case .payment, .clockReport, .beacon, .leadership, .access, .operation, .restoreMark: break
+      case .access(let change):
+        if case .setRules(let name, let rules) = change.action { newPermissions[name] = rules }
+      case .payment, .clockReport, .beacon, .leadership, .operation, .restoreMark: break
       }
       events.append(Event(operation: nil, code: code, lines: lines))
     }
     // A rule holds from the next batch on.
     zone = newZone ?? zone
+    permissions = newPermissions
     for change in changes {
       if change.key == .overdraft { mayOverdraw = change.value == 1 }
-      if change.key == .accountsOpen { paymentsOpenAccounts = change.value == 1 }
+      if change.key == .accountsOpen { creation = change.key.text(of: change.value) }
       if change.key == .featureLevel { featureLevel = change.value }
       if change.key == .openHoldsMax { openHoldsMax = Int(change.value) }
     }
@@ -198,6 +207,7 @@ package struct ModelLedger {
       return event
     }
     firsts[operation.id] = events.count
+    principal = operation.principal
     let before = (decimals, turnovers)
     if let (code, party) = apply(operation.content, of: operation) {
       event.code = code
@@ -233,7 +243,7 @@ package struct ModelLedger {
     case .defineCurrency: return fault(define(typed(DefineCurrency.self).currency))
     case .hold: return hold(typed())
     case .adjustHold: return adjust(typed(), whole.scope)
-    case .capture: return capture(typed(), whole.scope)
+    case .capture: return capture(typed(), of: whole)
     case .void: return void(typed(VoidOperation.self).hold, whole.scope)
     case .refund: return refund(typed(), whole.scope)
     case .check: return check(typed())
@@ -274,7 +284,7 @@ package struct ModelLedger {
   private mutating func open(_ opening: OpenAccount) -> OutcomeCode {
     let currency = opening.account.currency
     if hasOtherDecimals(currency) { return .exponentMismatch }
-    if accounts[opening.account] != nil { return .accountExists }
+    if let account = accounts[opening.account] { return adopt(account, opening) }
     decimals[currency.code] = currency.exponent
     undo.append(.opening(opening.account))
     accounts[opening.account] = Account(
@@ -284,14 +294,38 @@ package struct ModelLedger {
     return .applied
   }
 
+  private mutating func adopt(_ account: Account, _ opening: OpenAccount) -> OutcomeCode {
+    let key: AccountKey = opening.account
+    let isHeld: Bool = openHolds.contains { steps[$0]?.accounts.contains(key) == true }
+    let rules: [AccessRule] = principal.map { permissions[$0] ?? [] } ?? [AccessRule(.accounts)]
+    let hasRole: Bool = rules.contains { $0.role == .accounts && covers([$0.prefix], key) }
+    guard !account.isOpened, hasRole || account.balance == 0 && !isHeld else {
+      return .accountExists
+    }
+    var same = ChangeAccount(key)
+    same.floor = opening.floor
+    same.ceiling = opening.ceiling.map { $0 }
+    same.metadata = opening.metadata
+    same.spending = opening.spending
+    defer { accounts[key]?.isOpened = true }
+    return change(same)
+  }
+
   private mutating func change(_ change: ChangeAccount) -> OutcomeCode {
     guard var account = accounts[change.account] else { return .unknownAccount }
     if let expected = change.expectedVersion, expected != account.version { return .versionDiffers }
+    let strictness: [AccountStatus?] = [.receiveOnly, .frozen, .closed]
+    if featureLevel >= 10, !change.lifts, let new = strictness.firstIndex(of: change.status),
+      new < strictness.firstIndex(of: account.status) ?? 0
+    {
+      return .stateStricter
+    }
     if change.status == .closed, account.balance != 0 { return .balanceNotZero }
     let isHeld = { [steps] (id: StepID) in steps[id]?.accounts.contains(change.account) == true }
     if change.status == .closed, openHolds.contains(where: isHeld) { return .holdsOpen }
     undo.append(.account(change.account, account))
     account.floor = change.floor ?? account.floor
+    if let floor = change.floor, floor != .byRule { account.isOpened = true }
     if case .some(let ceiling) = change.ceiling { account.ceiling = ceiling }
     account.status = change.status ?? account.status
     if let metadata = change.metadata { account.metadataSequence = metadata.isEmpty ? 0 : sequence }
@@ -318,6 +352,7 @@ package struct ModelLedger {
   private mutating func pay(_ payment: PaymentOperation) -> Fault? {
     if let fault = fault(of: payment.rest, in: payment.sender.currency) { return fault }
     let amount = amount(of: payment)
+    if payment.isAll, amount > payment.minorUnits { return (.aboveAmountMax, nil) }
     take(amount, in: payment.sender.currency, for: payment.rest)
     if let fault = fault(
       from: payment.sender, to: payment.receiver, amount, isForced: payment.isForced)
@@ -344,7 +379,8 @@ package struct ModelLedger {
         (line.change, line.received) = (moved, line.received + moved)
         line.heldIn += held
       }
-      accounts[key, default: Account()].lines.append(line)
+      let created = Account(isOpened: featureLevel < 10)
+      accounts[key, default: created].lines.append(line)
       lines.append(line)
     }
   }
@@ -358,7 +394,8 @@ package struct ModelLedger {
       spare = min(spare, now.limit.minorUnits - now.spent)
     }
     let room = (receiver.ceiling ?? 0) - receiver.balance - receiver.last.heldIn
-    let asked: Int128 = units(of: payment.rest, in: payment.sender.currency) ?? payment.minorUnits
+    let stated: Int128 = payment.isAll && featureLevel >= 10 ? .max : payment.minorUnits
+    let asked: Int128 = units(of: payment.rest, in: payment.sender.currency) ?? stated
     return switch payment.balancing {
     case nil: asked
     case .sender: max(0, min(asked, spare))
@@ -378,9 +415,7 @@ package struct ModelLedger {
     if from == to { return (.sameAccount, nil) }
     if hasOtherDecimals(from.currency) { return (.exponentMismatch, nil) }
     let parties = [(from, FaultyField.sender), (to, .receiver)]
-    for (key, party) in parties where accounts[key] == nil && !paymentsOpenAccounts {
-      return (.unknownAccount, party)
-    }
+    if !isRefund, let fault = unknownParty(from: from, to: to) { return fault }
     for (key, party) in parties {
       let blocked: [AccountStatus?] = party == .sender ? [.frozen, .receiveOnly] : [.frozen]
       if blocked.contains(accounts[key]?.status), !isForced { return (.accountFrozen, party) }
@@ -392,6 +427,7 @@ package struct ModelLedger {
     let sender = accounts[from] ?? Account()
     let left = sender.balance - sender.last.heldOut - amount
     switch sender.floor {
+    case .byRule where creation == "safe" && accounts[from]?.isOpened != true: break
     case .byRule: if !mayOverdraw, left < 0 { return (.insufficientFunds, nil) }
     case .amount(let floor): if left < floor { return (.insufficientFunds, nil) }
     case .unlimited: break
@@ -403,6 +439,20 @@ package struct ModelLedger {
       return (.aboveCeiling, nil)
     }
     return addTurnover(amount, from.currency)
+  }
+
+  /// Returns the first account that the rule `accounts.open` keeps from this transfer.
+  func unknownParty(from: AccountKey, to: AccountKey) -> Fault? {
+    func isOpened(_ key: AccountKey) -> Bool { accounts[key]?.isOpened == true }
+    for (key, party) in [(from, FaultyField.sender), (to, .receiver)] {
+      if creation == "no", accounts[key] == nil { return (.unknownAccount, party) }
+      guard creation == "safe", !isOpened(key) else { continue }
+      if principal != nil || isOpened(from) || isOpened(to) { return (.unknownAccount, party) }
+      if accounts[key] == nil, accounts.contains(where: { $0.name == key.name && $1.isOpened }) {
+        return (.unknownAccount, party)
+      }
+    }
+    return nil
   }
 
   private mutating func addTurnover(_ amount: Int128, _ currency: Currency) -> Fault? {

@@ -159,15 +159,16 @@ package struct PosixFileSystem: LogFileSystem {
     try check(fsync(Int32(descriptor)), .syncDirectory, directory)
   }
 
-  /// The own bit of `O_TMPFILE` (open(2)), which Glibc declares with _GNU_SOURCE only.
-  private static let withoutName: Int32 = 0o20_000_000
-
-  /// Creates a file without a name in `$TMPDIR`, or in `/var/tmp`, which is on a disk.
+  /// Creates a file without a name in `$TMPDIR`, or in `/var/tmp`, which is on a disk. It is
+  /// created with a name and then unlinked, because NFS and many FUSE mounts lack `O_TMPFILE`.
   package func temporaryFile() throws(FileError) -> PosixFile? {
-    let directory = getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp"
+    let named: String = getenv("TMPDIR").map { String(cString: $0) } ?? ""
+    let directory = named.isEmpty ? "/var/tmp" : named
+    let path: String = "\(directory)/syncpay-\(UInt128.random(in: 0 ... .max))"
     let descriptor = try retrying(.open, directory) {
-      Glibc.open(directory, Self.withoutName | O_DIRECTORY | O_RDWR | O_CLOEXEC, 0o600)
+      Glibc.open(path, O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0o600)
     }
+    unlink(path)
     return PosixFile(descriptor: Int32(descriptor), path: "a temporary file in \(directory)")
   }
 

@@ -65,6 +65,8 @@ package struct RuntimeStatus: Sendable {
   package var isAbstaining: Bool
   /// Whether its log is empty, and it may not begin a ledger.
   package var isBarredFromFounding: Bool
+  /// The first members that it cannot reach while its log is empty.
+  package var awaitedFounders: [NodeID]
   /// Why the node accepts no payments now; `nil` if it accepts them.
   package var obstacle: PaymentObstacle?
   /// The part of the node that has stalled; nil if none has.
@@ -112,6 +114,7 @@ extension ReplicaDriver {
       faults: replica.raft.faults,
       stampRefusals: replica.stampRefusals,
       isAbstaining: replica.raft.isAbstaining, isBarredFromFounding: replica.isBarredFromFounding,
+      awaitedFounders: replica.awaitedFounders,
       obstacle: replica.obstacle(clock.reading(now)), stalledPart: replica.stalledPart,
       flushNanoseconds: Int64(replica.flushTicks) * timing.tickNanoseconds,
       ledgerTime: replica.state.time,

@@ -247,7 +247,7 @@ extension NodeAssembly {
       isOpen
       ? nil
       : Authenticator(
-        settings.authentication, tokens: tokens, counters: environment.counters
+        settings.authentication ?? .required, tokens: tokens, counters: environment.counters
       ) { clock.clientSeconds }
     let isListening = Atomic(false)
     let server = makeHTTPServer(

@@ -102,6 +102,10 @@ package struct IndexWindow: Sendable {
   package mutating func resolve(_ decided: DecidedOperation) {
     var hashes: Set<UInt64> = []
     decided.forEachTerm(Originals()) { if $0.isOfAccount { hashes.insert($0.indexed.hash) } }
+    // Its sender may read it, although it may concern no account.
+    if decided.rejection != nil, let principal = decided.operation.principal {
+      hashes.insert(SearchTerm(.principal, principal.utf8).hash)
+    }
     indirectTerms[decided.sequence] = hashes.sorted()
     annotatedEvents[decided.sequence] = decided.annotatedEvent
   }

@@ -7,8 +7,6 @@ package struct IndexedTerms: Sendable {
   /// Events are grouped into spans of 2^`spanShift`, and each span has its own index words. That
   /// bounds the work of a search for two common terms that seldom occur together.
   static let spanShift: UInt64 = 21
-  /// The kinds that version 2 of the store does not have.
-  static let laterKinds: [SearchTerm.Kind] = [.memberType, .valueDate]
   /// The store has an account's prefixes up to this depth, which bounds the words of a posting.
   static let prefixDepthMax: Int = 4
 

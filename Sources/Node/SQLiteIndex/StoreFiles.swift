@@ -1,6 +1,6 @@
 import Glibc
 import HostFiles
-import HostLibraries
+import SQLite
 import SegmentLog
 
 /// The files of a store, as its writer sees them: the database, its write-ahead log, and the marker

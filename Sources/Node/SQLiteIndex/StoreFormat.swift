@@ -1,11 +1,14 @@
 import LedgerRecords
 package import Books
 package import Bytes
-import HostLibraries
+import SQLite
 
 /// The store is corrupted, or of another version, history or setting. It must be rebuilt.
 package struct StoreDamage: Error, Sendable {
-  package init() {}
+  /// Whether the store is sound, but another release has written it.
+  package let isOfOtherVersion: Bool
+
+  package init(isOfOtherVersion: Bool = false) { self.isOfOtherVersion = isOfOtherVersion }
 
   /// Returns whether an error of the store only says that the disk has no room.
   package static func isFullDisk(_ error: any Error) -> Bool {
@@ -58,26 +61,11 @@ package struct StoreState: Sendable {
 /// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are
 /// in blobs.
 enum StoreFormat {
-  static let version = 3
-  /// Converts version 2, which lacks the ``IndexedTerms/laterKinds``. The new table has the last
-  /// event that was indexed without them.
-  static func conversion(at sequence: EventSequence) -> [String] {
-    [
-      "CREATE TABLE converted AS SELECT \(sequence.rawValue) AS sequence",
-      "PRAGMA user_version = \(version)",
-    ]
-  }
-  /// Releases before 1.5.0 do not index prefixes, amounts, or the accounts of rejected references.
-  /// The table `coverage` has the range of events that were indexed with them. It starts again if
-  /// such a release has added events, which it can do because the version is the same.
-  static func beginningCoverage(after sequence: EventSequence) -> [String] {
-    let last: UInt64 = sequence.rawValue
-    return [
-      "CREATE TABLE IF NOT EXISTS coverage (id INTEGER PRIMARY KEY, start INTEGER, last INTEGER)",
-      "DELETE FROM coverage WHERE last != \(last)",
-      "INSERT OR IGNORE INTO coverage VALUES (1, \(last), \(last))",
-    ]
-  }
+  static let version = 4
+  /// Finds a row if a store of version 3 has all terms of all its events, as one that the last
+  /// release has built from the start does. Only its version differs then.
+  static let completenessQuery =
+    "SELECT 1 FROM converted, coverage WHERE sequence = 0 AND start = 0 AND last = ?"
   /// A row of `sums` holds a block of 2^`blockShift` consecutive days of one account.
   static let blockShift = 5
 
@@ -113,18 +101,17 @@ enum StoreFormat {
     """,
   ]
 
-  /// The tables of annotations. A store of an earlier release gets them when it is opened, and
-  /// cannot have missed an annotation, because those need a later feature level.
+  /// The tables of annotations.
   static let annotationTables: [String] = [
     // The current value of each key of an operation, with the annotation that has set it.
     """
-    CREATE TABLE IF NOT EXISTS annotations (operation INTEGER, key BLOB, value BLOB,
+    CREATE TABLE annotations (operation INTEGER, key BLOB, value BLOB,
     sequence INTEGER, PRIMARY KEY (operation, key)) WITHOUT ROWID
     """,
-    "CREATE INDEX IF NOT EXISTS newest_annotations ON annotations (operation, sequence)",
+    "CREATE INDEX newest_annotations ON annotations (operation, sequence)",
     // Every searchable pair that an operation was ever given.
     """
-    CREATE TABLE IF NOT EXISTS annotated (key BLOB, value BLOB, operation INTEGER,
+    CREATE TABLE annotated (key BLOB, value BLOB, operation INTEGER,
     PRIMARY KEY (key, value, operation)) WITHOUT ROWID
     """,
   ]

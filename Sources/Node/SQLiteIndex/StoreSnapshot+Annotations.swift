@@ -1,6 +1,6 @@
 package import Books
 package import Bytes
-import HostLibraries
+import SQLite
 
 /// The current pairs that annotations have given an operation.
 package struct StoredAnnotations: Sendable {

@@ -1,7 +1,7 @@
 package import LedgerRecords
 package import Bytes
 package import Books
-import HostLibraries
+import SQLite
 
 /// The reads of a search. They give candidates, which the caller must check.
 extension StoreSnapshot {
@@ -15,29 +15,9 @@ extension StoreSnapshot {
     assert(!events.isEmpty, "there is nothing to search")
     let shift = IndexedTerms.spanShift
     let start = ((isAscending ? events.lowerBound : events.upperBound - 1) >> shift) << shift
-    var span = events.clamped(to: start..<start + (1 << shift))
-    var usable = clauses
-    /// Limits the span to one side of the first event that was indexed with some terms, and returns
-    /// whether that is the side without them.
-    func lacksTerms(until query: String) throws -> Bool {
-      var firstWhole: UInt64 = 0
-      try database.run(query) { row in
-        firstWhole = UInt64(clamping: row.integer(0)) + 1
-        return false
-      }
-      let isEarlier: Bool = (isAscending ? span.lowerBound : span.upperBound - 1) < firstWhole
-      span = span.clamped(to: isEarlier ? 0..<firstWhole : firstWhole..<UInt64.max)
-      return isEarlier
-    }
-    if try lacksTerms(until: "SELECT sequence FROM converted") {
-      usable.removeAll { $0.contains { IndexedTerms.laterKinds.contains($0.kind) } }
-    }
-    if try lacksTerms(until: "SELECT start FROM coverage") {
-      usable.removeAll { $0.contains { $0.kind == .prefix || $0.kind == .amount } }
-      // Any rejected operation may concern the account.
-      usable = usable.map { $0.contains(where: \.isOfAccount) ? $0 + [.rejected] : $0 }
-    }
-    if usable.isEmpty { usable = [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] }
+    let span = events.clamped(to: start..<start + (1 << shift))
+    let usable: [[SearchTerm]] =
+      clauses.isEmpty ? [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] : clauses
     let groups = usable.map { terms in
       let words = terms.map { term in
         withUnsafeBytes(of: SearchTerm.word(term.indexed.hash, at: start)) { Array($0) }
@@ -71,15 +51,16 @@ extension StoreSnapshot {
 
   /// Returns the first `countMax` accounts with a prefix and after a key that have ever had a pair.
   package func accounts(
-    with pair: SearchTerm, prefix: [UInt8], after last: AccountKey?, countMax: Int
+    with pair: SearchTerm, in range: NameRange, after last: AccountKey?, countMax: Int
   ) throws -> [AccountKey] {
-    let first = last.map { prefix.lexicographicallyPrecedes($0.name) ? $0.name : prefix } ?? prefix
+    let start: [UInt8] = range.start
+    let first = last.map { start.lexicographicallyPrecedes($0.name) ? $0.name : start } ?? start
     var found: [AccountKey] = []
     try database.run(
       """
       SELECT name, decimals, code FROM labels WHERE pair = ? AND name >= ? AND name < ?
       ORDER BY name, code, decimals
-      """, [.integer(Int(truncatingIfNeeded: pair.hash)), .blob(first), .blob(prefix + [255])]
+      """, [.integer(Int(truncatingIfNeeded: pair.hash)), .blob(first), .blob(range.end)]
     ) { row in
       let key = try StoreFormat.key(in: row)
       if last.map({ $0 < key }) ?? true { found.append(key) }

@@ -1,7 +1,7 @@
 package import LedgerRecords
 package import Books
 package import Bytes
-import HostLibraries
+import SQLite
 
 /// The store as of one commit. The writer continues meanwhile.
 ///
@@ -37,13 +37,12 @@ package final class StoreSnapshot: @unchecked Sendable {
   /// Calls `take` with the accounts that have a prefix, in the order of their names from `first`
   /// on, until it returns false.
   package func forEachAccount(
-    prefix: [UInt8], from first: [UInt8], in period: ClosedRange<Day>,
+    of names: NameRange, from first: [UInt8], in period: ClosedRange<Day>,
     _ take: (AccountKey, PeriodSums) -> Bool
   ) throws {
     var present: (key: AccountKey, sums: PeriodSums)?
-    // No name has the byte 255.
     let range: [Database.Value] = [
-      .blob(prefix.lexicographicallyPrecedes(first) ? first : prefix), .blob(prefix + [255]),
+      .blob(names.start.lexicographicallyPrecedes(first) ? first : names.start), .blob(names.end),
     ]
     try database.run(
       """

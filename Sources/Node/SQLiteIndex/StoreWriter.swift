@@ -1,7 +1,7 @@
 package import LedgerRecords
 import Books
 import Bytes
-import HostLibraries
+import SQLite
 
 /// Adds movements to the sums by account and day, and operations to the index of searches. It
 /// changes no row of any other day.
@@ -63,24 +63,34 @@ package final class StoreWriter: @unchecked Sendable {
     }
     try files.recover(database)
     if version == 0 {
-      let tables = StoreFormat.tables + (terms.isOn ? StoreFormat.searchTables : [])
-      for text in ["BEGIN"] + tables + StoreFormat.conversion(at: .zero) {
-        try database.run(text)
-      }
+      let tables: [String] =
+        StoreFormat.tables + (terms.isOn ? StoreFormat.searchTables : [])
+        + StoreFormat.annotationTables
+      for text in ["BEGIN"] + tables { try database.run(text) }
       var empty = StoreState()
       empty.termsMark = terms.mark
       try empty.write(to: database)
-      try database.run("COMMIT")
-    } else if version == 2 {
-      let steps: [String] = StoreFormat.conversion(at: try StoreState(in: database).sequence)
-      for text in ["BEGIN"] + steps + ["COMMIT"] { try database.run(text) }
-    } else if version != StoreFormat.version {
-      throw StoreDamage()
+    } else if version != StoreFormat.version, version != 3 || !Self.isComplete(database) {
+      throw StoreDamage(isOfOtherVersion: true)
     }
+    if version != StoreFormat.version {
+      try database.run("PRAGMA user_version = \(StoreFormat.version)")
+    }
+    if version == 0 { try database.run("COMMIT") }
     state = try StoreState(in: database)
     guard state.termsMark == terms.mark else { throw StoreDamage() }
-    for text in StoreFormat.annotationTables + StoreFormat.beginningCoverage(after: state.sequence)
-    { try database.run(text) }
+  }
+
+  /// Returns whether a store of version 3 can be used as it is, so that searches need not wait for
+  /// a rebuild after an upgrade.
+  private static func isComplete(_ database: Database) -> Bool {
+    guard let last = try? StoreState(in: database).sequence else { return false }
+    var isFound = false
+    try? database.run(StoreFormat.completenessQuery, [.integer(Int(last.rawValue))]) { _ in
+      isFound = true
+      return false
+    }
+    return isFound
   }
 
   /// Whether the transaction has written enough to be worth committing.
@@ -186,7 +196,6 @@ package final class StoreWriter: @unchecked Sendable {
   package func commit() throws {
     try writePending()
     try state.write(to: database)
-    try database.run("UPDATE coverage SET last = ?", [.integer(Int(state.sequence.rawValue))])
     try database.run("COMMIT")
     isInTransaction = false
     hasWrittenSums = false

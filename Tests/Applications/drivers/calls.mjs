@@ -144,6 +144,10 @@ test("an abort says whether the operation was sent", async () => {
 });
 
 test("what JSON or a URL would lose is refused", async () => {
+  const dropping = s.group([pay({}).withId("leg")]);
+  await assert.rejects(client.send(dropping), /withId/);
+  assert.throws(() => s.Operation.stringify(dropping), /withId/);
+  assert.match(s.Operation.stringify(dropping.withId("order")), /"order"/);
   const metadata = new Map([["order", "17"]]);
   assert.throws(() => pay({ metadata }), TypeError);
   for (const search of [{ metadata }, { account: null }, { key: "secret" }]) {

@@ -4,7 +4,7 @@ import json
 import re
 
 from Applications.conftest import eventually, run
-from files import CHART, compose, objects
+from files import CHART, CONFIGS, FIRST_KEY_PAYMENT, compose, objects
 
 
 def volume(lab, name):
@@ -21,15 +21,20 @@ def test_the_image_takes_a_payment_and_is_healthy(lab, image):
         *image.buildah,
         "run",
         f"-v{volume(lab, 'data')}:/var/lib/syncpay",
+        f"-v{volume(lab, 'settings')}:/etc/syncpay",
         "node",
     ]
+    assert run("stat", "-c%u", f"{image.root}/etc/syncpay") == "10001\n"
+    lab.sh("syncpay cluster init payments --host host; tar -C payments/host -cf settings.tar .")
+    with open(lab.directory / "settings.tar") as archive:
+        run(*inside, "tar", "-C", "/etc/syncpay", "-x", stdin=archive)
     assert run(*inside, "id", "-u") == "10001\n"
     assert "PostgreSQL" in run(*inside, "psql", "--version")
     assert not lab.succeeds(*inside, *image.health)
     lab.spawn([*inside, *image.config["Cmd"]])
     eventually(lambda: lab.succeeds(*inside, *image.health))
-    lab.sh("syncpay pay --from alice --to bob --amount 12.34 --node host:5001")
-    assert "12.34" in run(*inside, "syncpay", "balance", "bob")
+    assert "12.34" in lab.sh(f". payments/operator/env; {FIRST_KEY_PAYMENT}; syncpay balance bob")
+    lab.sh("syncpay balance bob --node host:5001 --ca payments/operator/client-ca.crt", status=1)
 
 
 def test_the_compose_file_forms_a_cluster_with_tls(lab, image, tmp_path):
@@ -38,25 +43,34 @@ def test_the_compose_file_forms_a_cluster_with_tls(lab, image, tmp_path):
     def inside(name):
         service = services[name]
         volumes = [
-            (volume(lab, v["source"]), v["target"], v.get("read_only")) for v in service["volumes"]
-        ]
+            (
+                volume(lab, v["source"]) if v["type"] == "volume"
+                else v["source"].replace(f"{CONFIGS}/docker", str(tmp_path)),
+                v["target"], v.get("read_only"),
+            )
+            for v in service["volumes"]
+        ]  # fmt: skip
         return lab.inside(
             name, image.root, volumes, service.get("user", image.config["User"]),
             service.get("environment", {}), service.get("read_only"),
         )  # fmt: skip
 
     nodes = ["node1", "node2", "node3"]
-    lab.add("certificates")
-    for _ in range(2):
-        run(*inside("certificates"), *services["certificates"]["command"])
+    lab.sh("syncpay cluster init syncpay --host node1 --host node2 --host node3")
+
+    def carry_out(task):
+        lab.add(task)
+        for _ in range(2):
+            run(*inside(task), *services[task]["command"])
+
+    carry_out("settings")
     for name in nodes:
         lab.add(name)
         lab.spawn([*inside(name), *image.config["Cmd"]])
     for name in nodes:
         eventually(lambda name=name: lab.succeeds(*inside(name), *image.health))
-    lab.sh("syncpay pay --from alice --to bob --amount 12.34 --node node2:5001")
-    assert "12.34" in lab.sh("syncpay balance bob --node node3:5001")
-    assert 'listener="peer"' in lab.sh("curl -s --noproxy '*' node1:5001/metrics")
+    carry_out("monitor-key")
+    assert "12.34" in lab.sh(f". syncpay/operator/env; {FIRST_KEY_PAYMENT}; syncpay balance bob")
     for given in services["prometheus"]["volumes"][:2]:
         run("cp", given["source"], tmp_path / given["target"].rpartition("/")[2])
     lab.expect_monitored("prometheus.yml")
@@ -71,8 +85,9 @@ def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     domain = f"{nodes['serviceName']}.{namespace}.svc.cluster.local"
     pods, spec = [f"{name}-{n}" for n in range(4)], nodes["template"]["spec"]
     notes = re.findall(r"^  (.*)", made["info"]["notes"], re.MULTILINE)
-    lab.sh("\n".join(line for line in notes if line.startswith("syncpay pki")))
-    run("chown", "-R", "10001", tmp_path / "pki")
+    lab.sh("\n".join(line for line in notes if line.startswith("syncpay ")))
+    (tmp_path / "pki").symlink_to("syncpay/operator")
+    run("chown", "-R", "10001", tmp_path / "syncpay")
     for pod, text in by_kind["ConfigMap"]["data"].items():
         (volume(lab, pod + "pods") / pod).write_text(text)
 
@@ -117,9 +132,11 @@ def test_the_chart_forms_a_cluster_with_the_longest_names(lab, image, tmp_path):
     )
     (tmp_path / "exec").chmod(0o755)
     lines = [line.replace("kubectl", "./exec") for line in notes if line.startswith("admin")]
+    lines += [f"admin accounts open {name} --floor unlimited" for name in "ab"]
     lab.sh("\n".join([*lines, "admin access set shop pay", "admin keys create shop > shop.key"]))
     pay = f"syncpay pay --from a --to b --amount 12.34 --node https://{pods[2]}.{domain}:5001"
     lab.sh(f"{pay} --ca pki/client-ca.crt", status=1)
+    assert "prometheus" in lab.sh(f". pki/env; syncpay access --node {pods[2]}.{domain}:5001")
     # That node learns of the key with the next heartbeat.
     keyed = f"SYNCPAY_API_KEY=$(cat shop.key) {pay} --ca pki/client-ca.crt"
     eventually(lambda: lab.succeeds(*lab.outside, "sh", "-c", keyed))

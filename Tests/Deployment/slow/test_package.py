@@ -1,11 +1,12 @@
 """The Debian package and the archive, on hosts without Swift."""
 
+import json
 import re
 import shlex
 import subprocess
 
 from Applications.conftest import BIN, ROOT, eventually, run
-from files import CONFIGS, unit
+from files import CONFIGS, FIRST_PAYMENT, unit
 
 
 def test_lintian_finds_nothing(packages):
@@ -23,7 +24,7 @@ def test_install_pay_upgrade_remove_and_purge_keep_the_data(lab, packages, tmp_p
     run("cp", *packages.glob("*.tar.gz"), root / "archive.tar.gz")
     sh("""dpkg-deb -R old.deb new; sed -i '/^Version/s/$/.1/' new/DEBIAN/control
         dpkg-deb -Znone -b new new.deb; rm -r new""")
-    sh("apt-get install -y /old.deb; syncpay pay --from alice --to bob --amount 12.34")
+    sh(f"apt-get install -y /old.deb; {FIRST_PAYMENT}")
     assert sh("systemctl is-enabled syncpayd") == "enabled\n"
     assert sh("systemctl is-enabled syncpay-backup.timer", status=1) == "disabled\n"
     first = sh("cat /run/syncpayd.service.pid").strip()
@@ -74,6 +75,7 @@ def test_the_filters_of_the_units_allow_what_the_programs_do(lab, tmp_path):
     settings = [
         f"--set={s}" for s in ["node.data_directory=data", socket, "segment.bytes_max=65536"]
     ]
+    settings.append("--set=cluster.first_rules=safe")
     node = [f"{BIN}/syncpayd", f"--config={CONFIGS}/debian/syncpayd.json", *settings]
     tracer = subprocess.Popen([*lab.outside, "strace", "-fqq", "-o", "syncpayd", *node])
     try:
@@ -122,7 +124,7 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
     after = """SYNCPAY_API_KEY=$(cat shop.key) syncpay pay --from shop/1 --to bank --amount 1
         ssh root@pay2.example.net 'systemctl restart syncpayd'
         until [ $(syncpay backup --list $bucket --format json | wc -l) -ge 2 ]; do sleep 1; done
-        curl -s --cacert pki/client-ca.crt https://pay1.example.net:5001/transactions"""
+        curl -s --cacert "$SYNCPAY_CA" https://pay1.example.net:5001/transactions"""
     start = "set -o pipefail; PATH=$PWD/bin:$PATH; export no_proxy='*'\n"
     start += "".join(f"export {k}={v}\n" for k, v in lab.store("example-ledger").items())
     output = lab.sh(start + "echo ---\n".join([*blocks, after])).split("---\n")
@@ -131,3 +133,17 @@ def test_production_in_ten_minutes_works_as_written(lab, packages, tmp_path):
         assert f"ok       {check}" in output[5]
     assert "-10.00" in output[6] and "-10.00" in output[8] and "credentials_missing" in output[9]
     lab.expect_monitored("prometheus.yml")
+    paths = json.loads((ROOT / "data/openapi.json").read_text())["paths"]
+    curl = "curl -s --noproxy '*' --cacert payments/operator/client-ca.crt -o /dev/null"
+    script = [
+        f"echo {path} $({curl} -w %{{http_code}} -X {method.upper()} "
+        f"https://pay3.example.net:5001{re.sub('{.*}', 'app.js', path)})"
+        for path in paths
+        for method in paths[path]
+        if not path.startswith("/v1/sandbox")
+    ]
+    answers = [line.split() for line in lab.sh("\n".join(script)).splitlines()]
+    assert {path for path, status in answers if status != "401"} == {
+        "/health", "/ping", "/livez", "/readyz", "/openapi.json", "/docs", "/console",
+        "/console/{file}",
+    }  # fmt: skip

@@ -25,7 +25,7 @@ os.execvp(command[0], command)
 class Kubernetes:
     def __init__(self, lab, image):
         self.lab, self.image, self.release, self.running = lab, image, None, {}
-        self.helm("install")
+        self.helm("install", "--set=clusterName=payments")
         for pod in [*self.made["ConfigMap"]["data"], f"{NAME}-backup"]:
             lab.add(f"{pod}.{DOMAIN}")
 
@@ -45,7 +45,7 @@ class Kubernetes:
             (self.volume(pod, "pods") / "new").rename(self.volume(pod, "pods") / pod)
 
     def volume(self, pod, name):
-        path = self.lab.directory / ("pki" if name == "secret" else f"{name}-{pod}")
+        path = self.lab.directory / ("payments/operator" if name == "secret" else f"{name}-{pod}")
         run("install", "-d", path)
         run("chown", *["-R"] * (name == "secret"), "10001:10001", path)
         return path
@@ -119,22 +119,23 @@ def test_a_lost_volume_is_replaced_and_all_nodes_are_restored(lab, image, tmp_pa
 
     def sh(*lines):
         admin = next(line for line in notes if line.startswith("admin()"))
-        start = "PATH=$PWD/bin:$PATH; export no_proxy='*' SYNCPAY_CA=pki/client-ca.crt"
+        start = "PATH=$PWD/bin:$PATH; export no_proxy='*'; . payments/operator/env"
         return lab.sh("\n".join([start, admin, *lines]))
 
     def are_ready():
         return all('"ok"' in cluster.ask(n) for n in range(3))
 
-    sh(*(line for line in notes if line.startswith("syncpay pki")))
+    sh(*(line for line in notes if line.startswith("syncpay ")))
     for pod in pods:
         cluster.start(pod)
     eventually(are_ready)
     url = f"https://{pods[0]}.{DOMAIN}:5001"
     client = f"export SYNCPAY_NODES={url} SYNCPAY_API_KEY=$(cat shop.key)"
     sh(*(line for line in notes if line.startswith("admin ")))
-    sh("admin access set shop pay read:balance audit; admin keys create shop > shop.key")
+    sh("admin access set shop pay accounts read:balance audit; admin keys create shop > shop.key")
+    sh(client, "syncpay accounts open a --floor unlimited", "syncpay accounts open b")
     sh(client, "syncpay pay --from a --to b --amount 12.34")
-    cluster.helm("upgrade", "--set=mayFound=false")
+    cluster.helm("upgrade", "--reuse-values", "--set=mayFound=false")
     sh(f"kubectl delete pvc/data-{pods[2]} pod/{pods[2]}")
     eventually(lambda: "refused_by_peers" in cluster.ask(2))
 

@@ -150,7 +150,9 @@ extension EndToEnd {
           try node.send("POST /v1/holds/short/capture", Self.id("c")).json.words("code")
             == "hold_expired"
         }
-        #expect(try node.send("POST /v1/payments/p/refund", "").json.words("amount") == "5.00")
+        #expect(
+          try node.send("POST /v1/payments/p/refund", Self.id("back")).json.words("amount")
+            == "5.00")
       }
     }
 
@@ -184,7 +186,9 @@ extension EndToEnd {
         ] {
           @Sendable func rival(_ side: Int) throws -> [String] {
             try (0..<500).map { number in
-              let body = "[{'type':'\(types[side])','\(field)':'\(field)\(number)'}]"
+              let body =
+                "[{'type':'\(types[side])','\(field)':'\(field)\(number)',"
+                + "'transaction_id':'\(field)-\(side)-\(number)'}]"
               return try cluster.nodes[side + 1].send("POST /v1/operations", body).json.array[0]
                 .words("code")
             }

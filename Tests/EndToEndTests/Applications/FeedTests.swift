@@ -148,8 +148,11 @@ extension EndToEnd {
         #expect(first.operations + second.operations == answers)
 
         let last = try #require(Int(answers[answers.count - 1]["event"].words("sequence")))
-        try eventually("progress passes all") { Int(idle.events.last?.id ?? "") ?? 0 >= last }
-        #expect(idle.events.allSatisfy { $0.name == "progress" && $0.data.words("next") == $0.id })
+        try eventually("progress passes all") {
+          Int(idle.events.last?.data.words("next") ?? "") ?? 0 >= last
+        }
+        #expect(
+          idle.events.allSatisfy { $0.name == "progress" && $0.data.words("position") == $0.id })
         try eventually("there is a watermark") {
           idle.events.last?.data["watermark"]["wall"].string != nil
         }
@@ -200,7 +203,7 @@ extension EndToEnd {
             == "account_not_allowed")
         #expect(
           try node.send("GET /v1/events?prefix=u/", key: key).json["rights"]
-            == JSON(#"{"events":["u/1","u/2"],"entries":["u/2"]}"#))
+            == JSON(#"{"events":["u/1\n","u/1/","u/2\n","u/2/"],"entries":["u/2\n","u/2/"]}"#))
         let stream = try Subscriber(node, "after=end", headers: ["Authorization: Bearer \(key)"])
         try node.syncpay("access", "set", "app", at: node.socketOption)
         _ = try stream.process.wait()

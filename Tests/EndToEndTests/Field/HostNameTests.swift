@@ -59,6 +59,9 @@ extension EndToEnd {
         let flags =
           members(cluster) { $0 == 3 ? "dead.test" : "slow\($0).test" }
           + ["--set", "time.servers=dead1.test,dead2.test,dead3.test"]
+        // A new ledger needs all three.
+        try cluster.start()
+        for node in cluster.nodes { node.kill() }
         for node in cluster.nodes.prefix(2) { try node.start(flags) }
         let leader = try cluster.waitForLeader()
         // The repetition is read from the log, by threads that must not wait for names.

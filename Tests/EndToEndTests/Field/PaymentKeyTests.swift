@@ -13,12 +13,10 @@ extension EndToEnd {
           #expect(answer["event", "duplicate"].bool == isRepeated)
           #expect(answer["ignored_fields"].array.isEmpty)
         }
-        let odd = #"{"sender":"a","Sender":"x","receiver":"b","amount":5,"currency_code":"JPY"}"#
+        let odd = #"{"sender":"a","Sender":"x","receiver":"b","amount":5,"order_id":"7"}"#
         let one = try node.post(odd).json
         #expect(one["sender"].string == "a" && one["currency"].string == "USD")
-        for answer in [one] + (try node.post("[\(odd)]", to: "/v1/payments").json.array) {
-          #expect(answer["ignored_fields"].array.map(\.string) == ["Sender", "currency_code"])
-        }
+        #expect(one["ignored_fields"].array.map(\.string) == ["Sender", "order_id"])
         let twice = #"{"sender":"a","receiver":"b","amount":5,"Currency":"JPY","CURRENCY":"EUR"}"#
         #expect(try node.post(twice).status == 400)
       }

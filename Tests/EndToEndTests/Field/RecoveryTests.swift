@@ -16,7 +16,7 @@ extension EndToEnd {
         try founders[0].syncpay("backup", cluster.directory + "/first")
         for node in founders {
           node.kill()
-          let key = keepsKeys ? "--key \(node.data).lost/evidence/key" : ""
+          let key = keepsKeys ? "--key \(node.data).lost/evidence/key" : "--trust-backup"
           try cluster.bash(
             """
             mv \(node.data) \(node.data).lost; mkdir -p \(node.data)/lost+found

@@ -223,11 +223,16 @@ final class Cluster: Sendable {
         "cluster": [
           "\"name\": \"e2e\"", "\"members\": [\(members.joined(separator: ", "))]",
           "\"join\": \(isJoining)",
+          // Most tests pay from accounts that they never open.
+          "\"first_rules\": \"lenient\"",
         ],
         "http": ["\"host\": \"\(node.endpoint.host)\"", "\"port\": \(node.httpPort)"],
         // The synchronization of this host's own clock must not influence the tests.
         "time": ["\"kernel\": false"],
       ]
+      if !node.endpoint.host.hasPrefix("127.") {
+        sections["http"]?.append("\"authentication\": \"off\"")
+      }
       if let pki {
         sections["peer"] = [
           "\"certificate\": \"\(pki)/node\(node.number).crt\"",

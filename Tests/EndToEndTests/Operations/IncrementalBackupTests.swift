@@ -10,7 +10,7 @@ extension Cluster {
   fileprivate func checkedBackup() throws -> String {
     try bash("rm -rf restored; cd backup; sha256sum --quiet -c SHA256SUMS")
     let paths = [directory + "/backup", "--data", directory + "/restored"]
-    let restored = try run("syncpay", ["restore", "--number=1"] + paths)
+    let restored = try run("syncpay", ["restore", "--number=1", "--trust-backup"] + paths)
     try #require(restored.status == 0, "\(restored)")
     return try bash("cat backup/SHA256SUMS")
   }

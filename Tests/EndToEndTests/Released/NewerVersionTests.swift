@@ -30,7 +30,9 @@ extension EndToEnd {
         if [.fileHeader, .hardState].contains(novelty) {
           results.append(try run("syncpay", ["upgrade", node.data]))
           results.append(
-            try run("syncpay", ["restore", node.data, "--data", node.data + "2", "--number", "1"]))
+            try run(
+              "syncpay",
+              ["restore", node.data, "--data", node.data + "2", "--number=1", "--trust-backup"]))
         }
         if novelty == .kind {
           results.append(try run("syncpay-audit", ["find", node.data, "--account", "a"]))

@@ -1,7 +1,7 @@
 import Foundation
 
 /// The names that programs can rely on, one a line: commands, flags, settings, metrics, routes and
-/// JSON fields. `data/released/COMMIT.txt` has those of each release.
+/// JSON fields. `data/released/COMMIT.txt` has those of the last release.
 struct OfferedNames {
   private(set) var lines: Set<String> = []
 
@@ -12,14 +12,11 @@ struct OfferedNames {
     "/v1/access",
   ]
 
-  /// The names of each release, by its commit.
-  static func released() throws -> [(commit: String, lines: Set<String>)] {
-    let folder = SecondReader.repository + "/data/released/"
-    return try FileManager.default.contentsOfDirectory(atPath: folder).sorted()
-      .filter { $0.hasSuffix(".txt") }.map { name in
-        let text = try String(contentsOfFile: folder + name, encoding: .utf8)
-        return (String(name.dropLast(4)), Set(text.split(separator: "\n").map(String.init)))
-      }
+  /// The names of the last release.
+  static func released() throws -> Set<String> {
+    let path = "\(StoredData.folder)/released/\(StoredData.releases.last ?? "").txt"
+    let text = try String(contentsOfFile: path, encoding: .utf8)
+    return Set(text.split(separator: "\n").map(String.init))
   }
 
   /// Asks the three programs, and the nodes of a running cluster.

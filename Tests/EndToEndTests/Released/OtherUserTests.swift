@@ -65,8 +65,8 @@ extension EndToEnd {
           data, prepare: "mv \(data.backup) 'old backup'; chmod -R a-w 'old backup'",
           #"""
           cure() { "$@" 2>&1 | tr -s ' \n' ' ' | cut -d'`' -f2; }
-          first=$(cure syncpay restore 'old backup' --data new --number 1)
-          eval "$(cure eval "$first")" && syncpay restore COPY --data new --number 1
+          first=$(cure syncpay restore 'old backup' --data new --number 1 --trust-backup)
+          eval "$(cure eval "$first")" && syncpay restore COPY --data new --number 1 --trust-backup
           """#)
         #expect(result.status == 0, "\(result)")
       }

@@ -21,7 +21,10 @@ struct ReleaseRecorder {
   static func record(to archive: String) async throws {
     try await withCluster(settings, isStarted: false) { cluster in
       try StoredData.rename(cluster)
-      cluster.nodes[0].setEnvironment(["SYNCPAY_ADMIN_SOCKET": cluster.directory + "/admin"])
+      let open = ["SYNCPAY_HTTP_AUTHENTICATION": "off"]
+      for node in cluster.nodes { node.setEnvironment(open) }
+      cluster.nodes[0].setEnvironment(
+        open.merging(["SYNCPAY_ADMIN_SOCKET": cluster.directory + "/admin"]) { $1 })
       try cluster.start()
       var recorder = ReleaseRecorder(cluster: cluster)
       try recorder.pay(0..<900)

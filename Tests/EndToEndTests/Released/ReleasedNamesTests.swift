@@ -2,25 +2,27 @@ import Foundation
 import Testing
 
 extension EndToEnd {
-  /// A program that was written against a release keeps working.
+  /// A program that was written against the last release keeps working.
   @Suite struct ReleasedNames {
     /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE` to the path of the new release's files,
     /// without their endings.
-    @Test func `every name of every release is still offered`() async throws {
-      let releases = try OfferedNames.released()
-      #expect(Set(releases.map(\.commit)).isSuperset(of: StoredData.releases))
+    @Test func `every name of the last release is offered, or mentioned in Upgrading`() async throws
+    {
+      let released = try OfferedNames.released()
+      let script = SecondReader.repository + "/tools/checks/gone_names.py"
       try await withCluster { cluster in
         // Some fields appear only after the first clock reports and checkpoints.
         var offered: Set<String> = []
+        var gone: [Substring] = []
         do {
           try eventually("all released names are offered", seconds: 60) {
             offered = try OfferedNames(cluster).lines
-            return releases.allSatisfy { $0.lines.isSubset(of: offered) }
+            let checked = try run("/usr/bin/env", [script] + released.subtracting(offered))
+            gone = checked.lines
+            return checked.status == 0 && gone.isEmpty
           }
         } catch {
-          for release in releases {
-            #expect(release.lines.subtracting(offered).sorted() == [], "gone of \(release.commit)")
-          }
+          #expect(gone == [])
           throw error
         }
         guard let path = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"] else {

@@ -10,6 +10,7 @@ struct StoredData {
   /// The commits of the releases.
   static let releases = [
     "c65e216", "f1c1077d", "d0bd516b", "484cbf6a", "d4bd6a75", "9c4771c7", "ca59430c",
+    "b36240ce",
   ]
 
   let cluster: Cluster
@@ -47,6 +48,8 @@ struct StoredData {
       let unpacked = try run("/usr/bin/env", ["tar", "xzof", path, "-C", cluster.directory])
       try #require(unpacked.status == 0, "\(unpacked)")
       for node in cluster.nodes {
+        // Some ledgers have a principal.
+        node.setEnvironment(["SYNCPAY_HTTP_AUTHENTICATION": "off"])
         try FileManager.default.moveItem(
           atPath: "\(cluster.directory)/n\(node.number)", toPath: node.data)
       }

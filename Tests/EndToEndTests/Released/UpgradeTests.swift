@@ -19,7 +19,8 @@ extension EndToEnd {
           said.append(result.output + result.errors)
         }
         said.append(try data.expect(2, Self.audit, ["archive", node.data, data.path("a")]).errors)
-        let restore = ["restore", data.backup, "--data", data.path("new"), "--number", "1"]
+        let restore =
+          ["restore", data.backup, "--data", data.path("new"), "--number", "1"] + data.policy
         said.append(try data.expect(1, "syncpay", restore).errors)
         said.append(try data.expect(1, "syncpayd", ["--config", node.configuration]).errors)
         for text in said.map({ $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }) {

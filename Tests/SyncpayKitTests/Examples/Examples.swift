@@ -2,9 +2,10 @@ import SyncpayKit
 
 /// The amount that an account has received in one currency, in minor units, according to the files
 /// of one or more nodes.
-func received(by account: String, in currency: String, from directories: [String]) throws -> Int64 {
+func received(by account: String, in currency: String, from directories: [String]) throws -> Int128
+{
   let log = try PaymentLog(directories: directories)
-  var total: Int64 = 0
+  var total: Int128 = 0
   try log.forEachPayment { payment in
     if payment.isApplied, payment.receiver == account, payment.currency == currency {
       total += payment.minorUnits

@@ -5,7 +5,7 @@ image: {repository: syncpay, tag: "", pullPolicy: IfNotPresent, pullSecrets: []}
 # `syncpay members add`.
 replicas: 3
 founders: 3
-# Set it to false once the cluster runs. Pods with new volumes then never start a second ledger.
+# Set it to false once the cluster runs. The loss of all volumes then starts no second ledger.
 mayFound: true
 # Pod N is node N+1, unless it has another number here. After the loss of pod 2: {"2": 4}.
 numbers: {}
@@ -14,13 +14,14 @@ paused: []
 # With OnDelete, you restart the pods after a change, as the notes show. RollingUpdate may stop a
 # healthy pod while another is down.
 updateStrategy: OnDelete
-# As given to `syncpay pki init --cluster`.
+# As given to `syncpay cluster init`.
 clusterName: syncpay
 clusterDomain: cluster.local
 
 tls:
   # A secret with peer-ca.crt, client-ca.crt, and for each node nodeN.crt, nodeN.key, nodeN-http.crt
-  # and nodeN-http.key. Empty: the chart's name with "-tls".
+  # and nodeN-http.key. With operator.hash, a new ledger gets its first API key.
+  # Empty: the chart's name with "-tls".
   secretName: ""
   # The contents of these files by their names, if the chart is to make the secret.
   files: {}
@@ -38,6 +39,13 @@ resources:
 shareHosts: false
 nodeSelector: {}
 tolerations: []
+
+# With the Prometheus Operator, the chart has a ServiceMonitor for the nodes.
+metrics:
+  # A secret whose entry "key" is an API key with the role metrics. Empty: the chart's name with "-metrics".
+  secretName: ""
+  # Labels by which your Prometheus Operator selects a ServiceMonitor.
+  monitorLabels: {}
 
 backup:
   enabled: true

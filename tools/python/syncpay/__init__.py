@@ -4,6 +4,7 @@ from .answers import Account, Entry, Event, Sums, Trial
 from .client import AsyncClient, Client
 from .errors import InDoubt, Refused, Rejected, SyncpayError, Unavailable, Unproven
 from .operations import (
+    REMAINING,
     Operation,
     adjust_hold,
     annotate,
@@ -37,6 +38,7 @@ from .reports import (
 from .values import SpendingLimit
 
 __all__ = [
+    "REMAINING",
     "Account", "AsyncClient", "BalanceRange", "Branch", "Client", "Currency", "Entry", "Event",
     "Hold", "InDoubt", "Movement", "Movements", "Operation", "Receipt", "Refused", "Rejected",
     "SpendingLimit", "Statement", "StatementLine", "Sums", "SyncpayError", "Total", "Trial",

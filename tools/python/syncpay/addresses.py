@@ -30,6 +30,14 @@ def node_url(text: str) -> str:
     raise ValueError(f"{without_passwords(text)!r} is not a node's URL; write http://HOST:PORT")
 
 
+def seed_url(text: str, has_tls_files: bool, has_key: bool) -> str:
+    """Without a scheme it is HTTPS if there are files for TLS, or the key would leave the host."""
+    url = node_url(text)
+    if "://" not in text and (has_tls_files or (has_key and not address_of(url).is_loopback)):
+        return node_url("https://" + text)
+    return url
+
+
 @dataclass(frozen=True)
 class Address:
     """Where the requests for one URL go."""

@@ -67,8 +67,7 @@ class Reply:
         # A gateway may have passed an operation on, and then only another try gives its outcome.
         if self.status in (0, 200) or self.may_have_recorded and self.status != 413:
             return
-        is_old = classifier.refuses_position(self.body)
-        if not is_old and not classifier.is_transient(self.status, self.body["code"]):
+        if not classifier.is_transient(self.status, self.body["code"]):
             raise Refused(self.status, self.body["code"], self.body.get("error", ""), self.body)
 
 
@@ -106,7 +105,7 @@ def _read(message: Message, response: Response) -> Reply:
             return Reply(status, body, may_have_recorded=True)
         return Reply(cause=f"no syncpay node responds there ({status})", may_have_recorded=True)
     is_write = bool(message.body) and "dry_run" not in query
-    is_of_node = classifier.is_of_node(status, body)
+    is_of_node = classifier.is_of_node(body)
     in_doubt = not is_of_node or classifier.leaves_doubt(status, body["code"])
     delay = headers.get(b"retry-after", b"")
     return Reply(status, body, cause, is_write and in_doubt, float(delay) if delay.isdigit() else 0)

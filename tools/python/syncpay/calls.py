@@ -75,7 +75,7 @@ def _about(id: str, read: Callable[[Fields], T]) -> Callable[[Fields], T]:
 
 
 class _Page(NamedTuple):
-    """A page of the feed. Nodes before 1.3.0 give no rights, and only sequences as positions."""
+    """A page of the feed."""
 
     events: list[Event]
     next: int
@@ -84,14 +84,13 @@ class _Page(NamedTuple):
 
     @classmethod
     def read(cls, body: Fields) -> "_Page":
-        items, end = body["events"], int(body["next"])
-        positions = body.get("positions") or [str(one["event"]["sequence"]) for one in items]
-        events = [Event.read(*pair) for pair in zip(items, positions, strict=True)]
-        return cls(events, end, str(body.get("position", end)), dict(body.get("rights", {})))
+        pairs = zip(body["events"], body["positions"], strict=True)
+        events = [Event.read(*pair) for pair in pairs]
+        return cls(events, int(body["next"]), str(body["position"]), dict(body["rights"]))
 
     def covers(self, rights: dict[str, list[str]]) -> bool:
         return all(
-            prefix.startswith(tuple(self.rights.get(kind, [""])))
+            prefix.startswith(tuple(self.rights[kind]))
             for kind, prefixes in rights.items()
             for prefix in prefixes
         )
@@ -268,7 +267,7 @@ class Calls:
     def statement(
         self, name: str, start: Time, end: Time, currency: str | None = None
     ) -> Call[Statement]:
-        """The statement of an account for the period from `start` to before `end`."""
+        """The statement of an account from `start` to before `end`. Days are those of the books."""
         query = {"currency": currency, "from": _time(start), "to": _time(end)}
         path = f"/v1/accounts/{_segment(name)}/statement"
         return self._get(path, query, Statement.read)
@@ -276,9 +275,8 @@ class Calls:
     def balance_on(self, name: str, day: Day, currency: str | None = None) -> Call[Decimal]:
         """The balance from the operations that are dated up to and including a day."""
         query = {"currency": currency, "on": day_text(day)}
-        # A node of an earlier version ignores `on`.
         path = "/v1/accounts/" + _segment(name)
-        return self._get(path, query, lambda body: exact(body["on"] and body["balance"]))
+        return self._get(path, query, lambda body: exact(body["balance"]))
 
     def statement_by_dates(
         self, name: str, start: Day, end: Day, currency: str | None = None
@@ -441,7 +439,7 @@ class Calls:
             yield [one for one in page.events if one.sequence <= end]
             if page.next >= end:
                 return
-            position, rights = page.position, page.rights or rights
+            position, rights = page.position, page.rights
 
     def trust_policy(self) -> Call[str]:
         """The public keys whose signatures count. Save them when you trust the nodes."""

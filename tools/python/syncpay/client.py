@@ -70,7 +70,7 @@ class _Base:
         tls = ssl.create_default_context(cafile=ca)
         if cert:
             tls.load_cert_chain(*cert)
-        cluster = Nodes([nodes] if isinstance(nodes, str) else nodes, key)
+        cluster = Nodes([nodes] if isinstance(nodes, str) else nodes, key, bool(ca or cert))
         self._calls = Calls(cluster, timeout)
         # A function may return another user's key for each call.
         self._is_batching = not callable(key) if batching is None else batching

@@ -5,7 +5,7 @@ import re
 import time
 from collections.abc import Callable, Sequence
 
-from .addresses import address_of, node_url, without_passwords
+from .addresses import address_of, node_url, seed_url, without_passwords
 from .attempts import Call, Message, Reply, Request
 from .errors import Refused, Unavailable
 from .values import UNREADABLE, Fields
@@ -25,14 +25,18 @@ def _authorization(key: str) -> str:
 class Nodes:
     """Finds the members, and sends nothing to an address before it has shown its cluster."""
 
-    def __init__(self, seeds: Sequence[str], key: str | Callable[[], str] | None) -> None:
-        self.urls = [node_url(seed) for seed in seeds]
+    def __init__(
+        self, seeds: Sequence[str], key: str | Callable[[], str] | None, has_tls_files: bool = False
+    ) -> None:
+        self.urls = [seed_url(seed, has_tls_files, bool(key)) for seed in seeds]
         if not self.urls:
             raise ValueError("give the URL of at least one node")
         if key and isinstance(key, str):
             _authorization(key)
         self.key = key
         self.is_secret = any(url.startswith("https:") for url in self.urls)
+        # Whether the key may go to other hosts without TLS.
+        self.may_be_plain = not key or any(seed.lower().startswith("http://") for seed in seeds)
         self.confirmed: frozenset[str] = frozenset()
         self.member_keys: frozenset[str] = frozenset()
         # Requests name it, and a node of another ledger refuses them.
@@ -72,12 +76,13 @@ class Nodes:
             return Reply(cause="it belongs to another cluster")
         self.member_keys |= keys
         self.ledger = self.ledger or ledger
-        # A cluster has no ledger at its very start, and none at all before 1.3.0.
-        if self.ledger or "ledger" not in body:
+        # A cluster has no ledger at its very start.
+        if self.ledger:
             self.confirmed |= {url}
         for member in body["members"]:
             found = node_url(member["client"]) if member["client"] else url
-            is_safe = found.startswith("https:") or not self.is_secret
+            may_be_plain = self.may_be_plain or address_of(found).is_loopback
+            is_safe = found.startswith("https:") or (may_be_plain and not self.is_secret)
             is_reachable = address_of(url).is_loopback or not address_of(found).is_loopback
             if found not in self.urls and is_safe and is_reachable:
                 self.urls = [*self.urls, found]

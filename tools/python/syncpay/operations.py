@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from decimal import Decimal
+from enum import Enum
 from fractions import Fraction
 from types import EllipsisType
 from typing import Literal, NoReturn
@@ -18,6 +19,14 @@ Balancing = Literal["sender", "receiver", "both"]
 Metadata = Mapping[str, str]
 Day = date | str
 Limit = SpendingLimit | Mapping[str, Amount]
+
+
+class _Remaining(Enum):
+    REMAINING = "remaining"
+
+
+# The amount of a capture or a refund that takes all that remains.
+REMAINING = _Remaining.REMAINING
 
 
 def day_text(day: Day) -> str:
@@ -38,12 +47,20 @@ def new_id() -> str:
     return compact_id(time.time_ns() // 1_000_000 << 80 | secrets.randbits(80))
 
 
+class _NewID(str):
+    """An id that the client has made, and not its caller."""
+
+
+class _DroppingID(_NewID):
+    """The new id of a group that has a leg with an id of the caller's."""
+
+
 @dataclass(frozen=True)
 class Operation:
     """It has its id from its creation on, so sending the same value again is always safe."""
 
     fields: Fields
-    id: str = field(default_factory=new_id)
+    id: str = field(default_factory=lambda: _NewID(new_id()))
 
     def __post_init__(self) -> None:
         # A node makes a new id for each request without one, so a retry would pay again.
@@ -54,7 +71,7 @@ class Operation:
 
     def with_id(self, id: str) -> "Operation":
         """The same with an id that the application can derive again after its own crash."""
-        return replace(self, id=id)
+        return replace(self, id=str(id) if isinstance(id, _NewID) else id)
 
     def with_value_date(self, day: Day) -> "Operation":
         """The same payment, capture, refund or group, booked on a day."""
@@ -62,6 +79,10 @@ class Operation:
 
     def to_json(self) -> str:
         """The operation with its id, as the HTTP API takes it. Store this text to send it later."""
+        # Legs have no ids, so a second run of the application would pay again.
+        if isinstance(self.id, _DroppingID):
+            reason = "a leg has an id, but its group has none; call with_id on the group"
+            raise ValueError(reason)  # noqa: TRY004
         return json.dumps(self.fields | {"transaction_id": self.id}, separators=(",", ":"))
 
     @classmethod
@@ -85,6 +106,13 @@ def _exact(amount: Amount | None) -> str | None:
     if isinstance(amount, bool) or not isinstance(amount, Decimal | int):
         raise TypeError(f"an amount is a Decimal, an int or a str, and not {amount!r}")
     return format(Decimal(amount), "f")
+
+
+def _part(amount: Amount | _Remaining) -> str | None:
+    # None is what a failed look-up or computation gives, so it must not move everything.
+    if amount is None:
+        raise TypeError("an amount is not None; omit it, or pass REMAINING, for all that remains")
+    return None if isinstance(amount, _Remaining) else _exact(amount)
 
 
 def _limit(limit: SpendingLimit | Mapping[str, Amount] | None) -> Fields | None:
@@ -149,7 +177,7 @@ def hold(
 
 def capture(
     hold: str,
-    amount: Amount | None = None,
+    amount: Amount | _Remaining = REMAINING,
     *,
     member: int | None = None,
     final: bool = True,
@@ -163,7 +191,7 @@ def capture(
     With `force`, it may take more, also from a frozen account or after the hold has ended.
     """
     return _make(
-        "capture", metadata, hold=hold, amount=_exact(amount), member=member, final=final,
+        "capture", metadata, hold=hold, amount=_part(amount), member=member, final=final,
         reference=reference, force=force or None, amount_max=_exact(amount_max),
     )  # fmt: skip
 
@@ -203,7 +231,7 @@ def void(
 
 def refund(
     payment: str,
-    amount: Amount | None = None,
+    amount: Amount | _Remaining = REMAINING,
     *,
     member: int | None = None,
     reference: str | None = None,
@@ -213,7 +241,7 @@ def refund(
 ) -> Operation:
     """Moves money back along the payment, capture or group with this id."""
     return _make(
-        "refund", metadata, payment=payment, amount=_exact(amount), member=member,
+        "refund", metadata, payment=payment, amount=_part(amount), member=member,
         reference=reference, force=force or None, amount_max=_exact(amount_max),
     )  # fmt: skip
 
@@ -281,13 +309,17 @@ def group(
     metadata: Metadata | None = None,
     total: Amount | None = None,
 ) -> Operation:
-    """Applies all of its members or none. Their own ids are not used.
+    """Applies all of its members or none. If one of them has your id, the group needs one too.
 
     The payments, holds, captures and refunds whose amount is "rest" share `total`. Each asks for
     what the earlier ones have left, up to its `amount_max`.
     """
-    legs = [one.fields for one in members]
-    return _make("group", metadata, operations=legs, reference=reference, total=_exact(total))
+    given = list(members)
+    legs = [one.fields for one in given]
+    made = _make("group", metadata, operations=legs, reference=reference, total=_exact(total))
+    if all(isinstance(one.id, _NewID) for one in given):
+        return made
+    return replace(made, id=_DroppingID(made.id))
 
 
 def open_account(
@@ -319,14 +351,17 @@ def change_account(
     expected_version: int | None = None,
     spending_limit: SpendingLimit | Mapping[str, Amount] | EllipsisType | None = ...,
     spending_limits: Iterable[Limit] | None = None,
+    lift: bool = False,
 ) -> Operation:
     """Changes what is given. None removes a floor, a ceiling or the spending limits.
 
     `spending_limits` replaces all limits, and `spending_limit` the one with the shortest period.
+    Without `lift`, freezing or blocking an account with a stricter state is rejected.
     """
     made = _make(
         "change_account", metadata, account=account, currency=currency, state=state,
         expected_version=expected_version, spending_limits=_limits(spending_limits),
+        lift=lift or None,
     )  # fmt: skip
     for name, limit in (("floor", floor), ("ceiling", ceiling)):
         if not isinstance(limit, EllipsisType):

@@ -9,9 +9,6 @@ from decimal import Decimal
 from .errors import Unproven
 from .tables import OUTCOME_CODES, POSTING_TYPES
 
-# The name under which earlier releases have the table.
-CODES = OUTCOME_CODES
-
 
 @dataclass(frozen=True)
 class Step:
@@ -75,4 +72,4 @@ def read_statement(statement: bytes) -> tuple[str, tuple[Step, ...]]:
         units = abs(held) if kind in ("hold", "void", "expiry") else moved
         amount = Decimal(f"{units}E-{decimals}")
         steps.append(Step(kind, names[0], names[1], amount, code.decode()))
-    return CODES.get(statement[0], f"code {statement[0]}"), tuple(steps)
+    return OUTCOME_CODES.get(statement[0], f"code {statement[0]}"), tuple(steps)

@@ -26,13 +26,8 @@ def plain_node(strict: bool, settings: Mapping[str, object]) -> Iterator[str]:
     # The variables of an application's real cluster must not reach this one.
     variables = {k: v for k, v in os.environ.items() if not k.startswith("SYNCPAY_")}
     with tempfile.TemporaryDirectory(prefix="syncpay-") as home, contextlib.ExitStack() as stack:
-        url = _start(Path(home), settings, variables, stack)
-        if strict:
-            admin = settings.get("admin.socket")
-            node = f"unix:{admin}" if admin else url
-            command = [find_program("syncpay"), "policy", "strict", f"--node={node}"]
-            subprocess.run(command, env=variables, cwd=home, check=True, stdout=subprocess.DEVNULL)
-        yield url
+        rules = {"cluster.first_rules": "strict" if strict else "lenient"}
+        yield _start(Path(home), {**rules, **settings}, variables, stack)
 
 
 def _start(
@@ -73,9 +68,10 @@ def _becomes_ready(node: "subprocess.Popen[bytes]", url: str, name: str) -> bool
     deadline = time.monotonic() + START_SECONDS
     while node.poll() is None and time.monotonic() < deadline:
         with contextlib.suppress(*FAILURES):
-            # Neither route needs a key. The name shows that no other node has taken the port.
-            status, _ = request(url, "/readyz", is_trusted=True)
-            if status == 200 and name in request(url, "/metrics", is_trusted=True)[1]:
-                return True
+            if request(url, "/readyz", is_trusted=True)[0] == 200:
+                # The name shows that no other node has taken the port, unless a key is needed.
+                status, metrics = request(url, "/metrics", is_trusted=True)
+                if status == 401 or name in metrics:
+                    return True
         time.sleep(0.01)
     return False

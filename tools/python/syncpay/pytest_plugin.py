@@ -21,7 +21,7 @@ def _options(request: pytest.FixtureRequest) -> dict[str, Any]:
     # From the module's marker to the test's own.
     for marker in reversed(list(request.node.iter_markers("syncpay"))):
         if marker.args:
-            raise TypeError("the marker syncpay takes only keywords, such as strict=True")
+            raise TypeError("the marker syncpay takes only keywords, such as strict=False")
         settings = options["settings"] | dict(marker.kwargs.get("settings") or {})
         options |= {**marker.kwargs, "settings": settings}
     return options

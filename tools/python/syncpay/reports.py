@@ -145,16 +145,14 @@ class TrialBalanceRow:
     received: Decimal
     sent: Decimal
     closing: Decimal
-    # The debit and the credit balances of its accounts, each added up; None before 1.4.0.
+    # The debit and the credit balances of its accounts, each added up.
     closing_debit: Decimal | None = field(default=None, compare=False)
     closing_credit: Decimal | None = field(default=None, compare=False)
 
     @classmethod
     def read(cls, given: Fields) -> "TrialBalanceRow":
         sums = [exact(given[name]) for name in ("opening", "received", "sent", "closing")]
-        sums += (
-            exact(given[name]) for name in ("closing_debit", "closing_credit") if name in given
-        )
+        sums += (exact(given[name]) for name in ("closing_debit", "closing_credit"))
         return cls(given.get("name"), given["currency"], *sums)
 
 

@@ -1,7 +1,6 @@
 """Sends lists of operations until each has a definite outcome."""
 
 import contextlib
-import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -56,8 +55,7 @@ def is_about(item: object, id: str) -> bool:
 
 
 def as_line(operation: Operation) -> Line:
-    fields = operation.fields | {"transaction_id": operation.id}
-    return Line(operation.id, fields.get("type", ""), json.dumps(fields))
+    return Line(operation.id, operation.fields.get("type", ""), operation.to_json())
 
 
 def request_for(lines: Iterable[Line], query: str = "") -> Message:

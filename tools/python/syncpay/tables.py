@@ -46,6 +46,8 @@ OUTCOME_CODES: dict[int, str] = {
     49: "operation_unknown",
     50: "total_not_reached",
     51: "currency_differs",
+    52: "above_amount_max",
+    53: "state_stricter",
 }
 # The types of operations, by the kinds of their records.
 RECORD_KINDS: dict[int, str] = {
@@ -85,6 +87,11 @@ class _AccountFields:
     @property
     def ceiling(self) -> Decimal | None:
         return optional(self.fields, "ceiling", exact)
+
+    @property
+    def opened(self) -> bool:
+        """False if the account was created by use and never opened, else absent."""
+        return bool(self.fields.get("opened"))
 
     @property
     def entry_count(self) -> int:
@@ -217,6 +224,10 @@ class _OperationFields:
     @property
     def expected_version(self) -> int | None:
         return optional(self.fields, "expected_version", int)
+
+    @property
+    def lift(self) -> bool:
+        return bool(self.fields.get("lift"))
 
     @property
     def decimals(self) -> int | None:

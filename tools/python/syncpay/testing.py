@@ -90,7 +90,7 @@ class Sandbox(Clock):
 @contextlib.contextmanager
 def fresh_ledger(
     *,
-    strict: bool = False,
+    strict: bool = True,
     settings: Mapping[str, object] | None = None,
     time: datetime | date | str | None = None,
     url: str | None = None,
@@ -100,6 +100,7 @@ def fresh_ledger(
     """Runs a sandbox with an empty ledger on loopback, yields its URL, and removes it afterwards.
 
     With `strict`, only accounts that were opened exist, and none is overdrawn without a floor.
+    Otherwise the ledger has the lenient rules.
     `settings` are those of syncpayd, such as `{"payment.amount_max": 500}`, and `time` is the
     initial time. If `url` or SYNCPAY_SANDBOX_URL names a running sandbox, it is reset and used.
     `key` (or SYNCPAY_SANDBOX_KEY) and `keep_identity` are for that reset: see `Sandbox.reset`.

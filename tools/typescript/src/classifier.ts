@@ -3,19 +3,10 @@
 
 import type { Refused } from "./errors.js";
 
-/** The codes with which nodes before 1.4.0, which do not mark their errors, refuse a batch request. */
-const unmarkedCodes =
-  `api_key_invalid authorization_repeated json_lone_surrogate certificate_refused
-  certificate_required credentials_disagree credentials_missing other_ledger path_unknown
-  payments_elsewhere role_missing tls_required token_refused too_many_failures
-  too_many_payments json_not_utf8 json_string_too_long json_too_many_members`.split(/\s+/);
-
 const isClientError = (status: number): boolean => status >= 400 && status < 500;
 
 /** Whether a node has written an error response, and not a gateway. */
-export function isOfNode({ status, code, fields }: Refused): boolean {
-  return fields.source === "syncpay" || (isClientError(status) && unmarkedCodes.includes(code));
-}
+export const isOfNode = ({ fields }: Refused): boolean => fields.source === "syncpay";
 
 /** Whether a try may have made an operation in spite of a node's own error. */
 export function leavesDoubt({ status, code }: Refused): boolean {
@@ -29,11 +20,6 @@ export function isTransient({ status, code }: Refused): boolean {
 
 /** Whether a node's refusal holds for earlier tries too. Others speak only for their own. */
 export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_id_reused";
-
-/** Whether the error may be that of a node before 1.3.0, which cannot check a position. */
-export function refusesPosition({ code, fields }: Refused): boolean {
-  return fields.source !== "syncpay" && code === "parameter_invalid" && fields.field === "after";
-}
 
 /** Whether a node or a gateway may refuse a whole request because of one operation in it. */
 export const mayDependOnContents = (status = 0): boolean =>

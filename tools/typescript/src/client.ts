@@ -158,11 +158,9 @@ export class Client {
 
   /** The balance from the operations that are dated up to and including a day. */
   async balanceOn(name: string, day: string, options: AccountOptions = {}): Promise<Decimal> {
-    return get(this.#nodes, accountPath(name), { ...plain(options), on: day }, (body) => {
-      // A node of an earlier version ignores `on`.
-      answers.text(answers.object(body).on);
-      return answers.decimal(answers.object(body).balance);
-    });
+    return get(this.#nodes, accountPath(name), { ...plain(options), on: day }, (body) =>
+      answers.decimal(answers.object(body).balance),
+    );
   }
 
   /** The accounts that pass all given filters, in the order of their names. */
@@ -197,10 +195,10 @@ export class Client {
     return pages(this.#nodes, `${accountPath(name)}/entries`, query, answers.entry);
   }
 
-  /** The statement from `from` to before `to`. With `dates: "value"`, both are days of the books. */
+  /** The statement from `from` to before `to`. Days are those of the books, unless `dates` is "time". */
   async statement(
     name: string,
-    options: AccountOptions & { from: Time; to: Time; dates?: "value" },
+    options: AccountOptions & { from: Time; to: Time; dates?: "value" | "time" },
   ): Promise<answers.Statement> {
     return get(this.#nodes, `${accountPath(name)}/statement`, plain(options), answers.statement);
   }

@@ -63,6 +63,12 @@ function nodeUrl(text: string): string {
   throw new TypeError(`${text.replace(/^.*@/s, "")} is not a node's URL; write http://HOST:PORT`);
 }
 
+/** Without a scheme it is HTTPS if the key would leave the host. */
+function seedUrl(text: string, hasKey: boolean): string {
+  const url = nodeUrl(text);
+  return !text.includes("://") && hasKey && !isLoopback(url) ? nodeUrl(`https://${text}`) : url;
+}
+
 function authorization(key: string): string {
   // A key from a file ends with a line break. Errors of fetch would quote the header.
   if (/^[!-~]+$/.test(key.trim())) return `Bearer ${key.trim()}`;
@@ -75,13 +81,15 @@ export class Nodes {
   readonly timeoutMs: number;
   #urls: string[];
   readonly #isSecret: boolean;
+  /** Whether the key may go to other hosts without TLS. */
+  readonly #mayBePlain: boolean;
   readonly #confirmed = new Set<string>();
   readonly #memberKeys = new Set<unknown>();
   /** Requests name it, and a node of another ledger refuses them. */
   #ledger?: string;
 
   constructor(seeds: readonly string[], options: ClientOptions) {
-    this.#urls = seeds.map(nodeUrl);
+    this.#urls = seeds.map((seed) => seedUrl(seed, Boolean(options.key)));
     if (!seeds.length) throw new TypeError("give the URL of at least one node");
     if (!((options.timeoutMs ?? 1) > 0)) throw new RangeError("timeoutMs must be more than 0");
     if (options.key && typeof options.key === "string") authorization(options.key);
@@ -91,6 +99,7 @@ export class Nodes {
     this.options = known(options, ["timeoutMs", "key", "fetch", "batching"]);
     this.timeoutMs = this.options.timeoutMs ?? 10_000;
     this.#isSecret = this.#urls.some(isSecure);
+    this.#mayBePlain = !options.key || seeds.some((seed) => seed.startsWith("http://"));
   }
 
   async #try(url: string, question: Question, { began, deadline }: Span): Promise<Reply> {
@@ -139,11 +148,12 @@ export class Nodes {
       }
       for (const key of keys) this.#memberKeys.add(key);
       if (typeof ledger === "string") this.#ledger ??= ledger;
-      // A cluster has no ledger at its very start, and none at all before 1.3.0.
-      if (this.#ledger || ledger === undefined) this.#confirmed.add(url);
+      // A cluster has no ledger at its very start.
+      if (this.#ledger) this.#confirmed.add(url);
       for (const { client } of members) {
         const found = client ? nodeUrl(String(client)) : url;
-        const isSafe = isSecure(found) || !this.#isSecret;
+        const mayBePlain = this.#mayBePlain || isLoopback(found);
+        const isSafe = isSecure(found) || (mayBePlain && !this.#isSecret);
         const isReachable = isLoopback(url) || !isLoopback(found);
         if (!this.#urls.includes(found) && isSafe && isReachable) this.#urls.push(found);
       }

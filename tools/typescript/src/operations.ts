@@ -53,6 +53,18 @@ function newId(): string {
   return `txn_${digits.map((digit) => letters[Number.parseInt(digit, 32)]).join("")}`;
 }
 
+/** The operations whose ids the client has made. */
+const unnamed = new WeakSet<Operation>();
+/** Those of them that are groups with a leg whose id is the caller's. */
+const dropping = new WeakSet<Operation>();
+
+/** Legs have no ids, so a second run of the application would pay such a group again. */
+export function refuseDroppedIds(operation: Operation): void {
+  if (dropping.has(operation)) {
+    throw new TypeError("a leg has an id, but its group has none; call withId on the group");
+  }
+}
+
 /** It has its id from its creation on, so sending the same value again is always safe. */
 export class Operation {
   readonly fields: Readonly<Fields>;
@@ -74,6 +86,7 @@ export class Operation {
 
   /** The operation with its id, as the JSON that the HTTP API takes. Store it to send it later. */
   static stringify(operation: Operation): string {
+    refuseDroppedIds(operation);
     return JSON.stringify({ ...operation.fields, transaction_id: operation.id });
   }
 
@@ -120,7 +133,9 @@ function make(type: string, given: object, extra: unknown): Operation {
   if (fields.spending_limits) {
     fields.spending_limits = [...(fields.spending_limits as Fields[])].map(requestedLimit);
   }
-  return new Operation(fields, newId());
+  const made = new Operation(fields, newId());
+  unnamed.add(made);
+  return made;
 }
 
 /** A limit that was read from an account also has fields that a request must not have. */
@@ -236,15 +251,18 @@ export function check(
 }
 
 /**
- * Applies all of its members or none. Their own ids are not used. Those whose amount is "rest"
- * share the `total`: each asks for what the earlier ones have left.
+ * Applies all of its members or none. If one of them has your id, the group needs one too. Those
+ * whose amount is "rest" share the `total`: each asks for what the earlier ones have left.
  */
 export function group(
   members: Iterable<Operation>,
   fields: Dated & { total?: Amount } = {},
 ): Operation {
-  const operations = [...members].map((member) => member.fields);
-  return make("group", { ...fieldsOf(fields, "group"), operations }, arguments[2]);
+  const given = [...members];
+  const operations = given.map((member) => member.fields);
+  const made = make("group", { ...fieldsOf(fields, "group"), operations }, arguments[2]);
+  if (!given.every((member) => unnamed.has(member))) dropping.add(made);
+  return made;
 }
 
 /** Opens an account. `floor` may be "unlimited". */
@@ -269,6 +287,8 @@ export function changeAccount(
     /** Replaces all spending limits. */
     spending_limits?: readonly Limit[];
     state?: "open" | "frozen" | "closed" | "receive_only";
+    /** Lets freezing or blocking weaken a stricter state. */
+    lift?: boolean;
     metadata?: Metadata;
     expected_version?: number;
   },

@@ -123,28 +123,25 @@ export async function* pages<T>(
 
 type Rights = Record<string, string[] | undefined>;
 
-/** A page of the feed. Nodes before 1.3.0 give no rights, and only sequences as positions. */
+/** A page of the feed. */
 function feedPage(value: unknown) {
   const body = answers.object(value);
   const next = answers.count(body.next);
-  const positions = body.positions ? answers.list(answers.text)(body.positions) : undefined;
+  const positions = answers.list(answers.text)(body.positions);
   const events = answers
     .list(answers.event)(body.events)
-    .map((event, place) => ({
-      ...event,
-      position: answers.text(positions ? positions[place] : String(event.sequence)),
-    }));
+    .map((event, place) => ({ ...event, position: answers.text(positions[place]) }));
   return {
     events,
     next,
-    position: String(body.position ?? next),
-    rights: body.rights as Rights | undefined,
+    position: answers.text(body.position),
+    rights: answers.object(body.rights) as Rights,
   };
 }
 
 function covers(now: Rights, before: Rights): boolean {
   return Object.entries(before).every(([kind, prefixes = []]) =>
-    prefixes.every((prefix) => (now[kind] ?? [""]).some((own) => prefix.startsWith(own))),
+    prefixes.every((prefix) => now[kind]?.some((own) => prefix.startsWith(own))),
   );
 }
 
@@ -164,13 +161,13 @@ export async function* feed(
   const wait = follows ? waitSeconds : 0;
   while (true) {
     const page = await ask(nodes, "/v1/events", { ...query, after: position, wait }, feedPage);
-    if (!covers(page.rights ?? {}, rights)) {
+    if (!covers(page.rights, rights)) {
       const message = "The client's permissions were reduced, so it would miss events or entries";
       throw new Refused(403, "rights_changed", message);
     }
     const events = page.events.filter((event) => event.sequence <= end);
     yield* whileLive(events, query.signal);
     if (page.next >= end) return;
-    [position, rights] = [page.position, page.rights ?? rights];
+    [position, rights] = [page.position, page.rights];
   }
 }

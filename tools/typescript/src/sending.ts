@@ -4,7 +4,7 @@ import * as answers from "./answers.js";
 import { endsDoubt, isTransient, leavesDoubt, mayDependOnContents } from "./classifier.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
-import { Operation } from "./operations.js";
+import { Operation, refuseDroppedIds } from "./operations.js";
 import { known, namesOf, optionHint, refuseMisplaced } from "./options.js";
 import { problemOf, type Reply } from "./transport.js";
 
@@ -25,6 +25,7 @@ export interface Line {
 
 export function asLine(operation: Operation): Line {
   if (!operation.fields) throw new TypeError("make an operation with payment() or the like");
+  refuseDroppedIds(operation);
   // It may have been stored as JSON, or changed.
   refuseMisplaced(namesOf(operation));
   const { id, fields } = new Operation(operation.fields, operation.id);

@@ -69,13 +69,15 @@ export const outcomeCodes = [
   "operation_unknown",
   "total_not_reached",
   "currency_differs",
+  "above_amount_max",
+  "state_stricter",
 ];
 
 /** The fields that a request of each type may have, besides `type` and `transaction_id`. */
 export const requestFields: Record<string, string | undefined> = {
   open_account: "account currency floor ceiling metadata spending_limit spending_limits",
   change_account:
-    "account currency floor ceiling state metadata expected_version spending_limit spending_limits",
+    "account currency floor ceiling state metadata expected_version spending_limit spending_limits lift",
   define_currency: "currency decimals",
   payment:
     "sender receiver amount currency reference metadata balancing force amount_max value_date",
@@ -104,6 +106,8 @@ export interface Account {
   floor: string | null;
   ceiling: Decimal | null;
   state: string;
+  /** False if the account was created by use and never opened, else absent. */
+  opened?: boolean;
   version: number;
   entry_count: number;
   metadata: Metadata;
@@ -181,6 +185,7 @@ export interface Trial {
   ceiling?: string | null;
   state?: string;
   expected_version?: number;
+  lift?: boolean;
   decimals?: number;
   entry_count?: number;
   balance_min?: Decimal;

@@ -1,7 +1,7 @@
 // One try of a request.
 
 import { type Fields, object, text } from "./answers.js";
-import { isOfNode, isTransient, leavesDoubt, refusesPosition } from "./classifier.js";
+import { isOfNode, isTransient, leavesDoubt } from "./classifier.js";
 import { Refused } from "./errors.js";
 import { guarded } from "./repeats.js";
 import { onAbort } from "./waiting.js";
@@ -42,7 +42,7 @@ export function problemOf(status: number, body: Fields): Refused {
 export function isLasting({ problem, mayHaveRecorded }: Reply): boolean {
   // A gateway may have passed an operation on, and then only another try gives its outcome.
   if (!problem || (mayHaveRecorded && problem.status !== 413)) return false;
-  return !isTransient(problem) && !refusesPosition(problem);
+  return !isTransient(problem);
 }
 
 function reply(answer: Response, content: string, isRead: boolean): Reply {

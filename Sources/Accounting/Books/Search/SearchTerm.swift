@@ -6,6 +6,8 @@ package struct SearchTerm: Hashable, Sendable {
   package enum Kind: UInt8, Sendable {
     case reference, metadata, original, account, currency, type, status, memberType, valueDate
     case force, prefix, amount
+    /// The sender of a rejected operation that refers to another. Only the index has this term.
+    case principal
   }
 
   /// The values of the kind `type`.

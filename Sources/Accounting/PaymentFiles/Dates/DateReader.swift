@@ -20,9 +20,9 @@ struct DateReader {
   private(set) var order: DateOrder?
   /// Whether a date needed the order before ``learn(from:line:)`` had seen any.
   private(set) var lacksProof: Bool = false
-  private var hasLearned: Bool = false
+  private(set) var hasLearned: Bool = false
   /// The first date that shows whether the file writes the day or the month first.
-  private var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
+  private(set) var firstDate: (order: DateOrder, line: Int, text: [UInt8])?
   private var isInSeconds: Bool?
   /// The most recent date without its time, and its day. Most files are sorted by date.
   private var lastWritten: (text: [UInt8], day: Day)?

@@ -33,6 +33,9 @@ enum MonthNames {
     months[word].flatMap { $0.count == 1 ? $0.first : nil }
   }
 
+  /// Returns whether a word in lower case is the name of any month, or its abbreviation.
+  static func isBeginning(_ word: String) -> Bool { months[word] != nil }
+
   /// Returns whether a word in a text, outside a date, is likely to be a month.
   static func isMonth(_ word: String) -> Bool { month(word) != nil && !homonyms.contains(word) }
 }

@@ -25,11 +25,8 @@ package enum DateOrder: String, CaseIterable, Sendable {
 
 /// Dates as people write them.
 enum WrittenDate {
-  /// Returns the earliest date that a text may mean, as 2026-01-02, or nil if it is none.
-  static func earliest(_ text: [UInt8]) -> String? {
-    guard let first = days(text).min(), (0..<100_000).contains(first) else { return nil }
-    return Day(first).description
-  }
+  /// Returns whether a text begins with a date in any order.
+  static func isDate(_ text: [UInt8]) -> Bool { days(text).contains { (0..<100_000).contains($0) } }
 
   /// Returns the number that a text of 9 or 10 digits is, without its fraction.
   static func secondsSince1970(_ text: [UInt8]) -> Int? {

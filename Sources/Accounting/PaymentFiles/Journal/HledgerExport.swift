@@ -24,7 +24,7 @@ enum HledgerExport {
     return options
   }
 
-  /// Rewrites a posting's account and amount as other journals have them.
+  /// Rewrites a posting's account as other journals have it.
   static func translate(_ row: inout FileRow, _ options: ReadingOptions) throws(FileFault) {
     let name: [UInt8] = row.sender?.trimmed ?? []
     guard !["()", "[]"].contains([name.first ?? 0, name.last ?? 0].text) else {
@@ -35,18 +35,7 @@ enum HledgerExport {
       )
     }
     row.sender?.bytes = name.map { $0 == UInt8(ascii: ":") ? UInt8(ascii: "/") : $0 }
-    if options.decimalMark == nil, let amount = row.amount?.trimmed {
-      row.amount?.bytes = withPoint(amount)
-    }
     guard row.currency?.isBlank == true, options.currency == nil, row.movesMoney else { return }
     throw FileFault(line: row.line, "the amount has no commodity. Pass --currency CODE.")
-  }
-
-  /// hledger's CSV has no marks of thousands, but each commodity keeps its own decimal mark.
-  static func withPoint(_ amount: [UInt8]) -> [UInt8] {
-    guard amount.count(where: { !$0.isDigit && $0 != UInt8(ascii: "-") }) == 1 else {
-      return amount
-    }
-    return amount.map { $0 == DecimalMark.comma.byte ? DecimalMark.point.byte : $0 }
   }
 }

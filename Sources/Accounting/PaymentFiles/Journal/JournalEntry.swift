@@ -1,10 +1,13 @@
 import LedgerRecords
 
-/// Nets the adjacent lines of one entry of a journal, and turns them into a payment or a group.
+/// Nets the lines of one entry of a journal, and turns them into a payment or a group.
 struct JournalEntry {
   /// What an account sends, or receives if it is negative.
   private struct Net {
     let account: AccountKey
+    /// The ``FileRow/run`` of the account's first line, and whether a later run has it too.
+    let run: Int
+    var isRepeated: Bool = false
     var minorUnits: Int128 = 0
   }
 
@@ -19,9 +22,17 @@ struct JournalEntry {
   private var places: [AccountKey: Int] = [:]
   /// The first problem of a line.
   private var problem: RowProblem?
+  /// The last line that began a run of adjacent lines, and the number of that run.
+  private var lastRun: (line: Int, number: Int)
+  /// The sum of all lines so far in all currencies, and whether it was zero after each earlier run.
+  private var sum: Int128 = 0
+  private var isEachRunBalanced: Bool = true
+  /// A hash of each of the first lines.
+  private var lineHashes: [Int] = []
 
   init(_ first: ReadPayment) {
     self.first = first
+    lastRun = (first.line, first.row.run)
     rules.definedCurrencies = first.currencies
   }
 
@@ -31,12 +42,16 @@ struct JournalEntry {
   /// Adds a line, which may be the first. Precondition: it has the entry's id.
   mutating func add(_ line: ReadPayment) throws(FileFault) {
     precondition(line.id == id)
-    guard line.valueDate.isEmpty || line.valueDate == first.valueDate else {
+    guard line.valueDate == first.valueDate else {
       throw FileFault(
         line: line.line,
         "the entry \(id.shown) has the date \(line.valueDate) here, and "
           + "\(first.valueDate.isEmpty ? "none" : first.valueDate) in line \(first.line). All "
           + "lines of an entry must have one date.")
+    }
+    if line.row.run != lastRun.number {
+      isEachRunBalanced = isEachRunBalanced && sum == 0
+      lastRun = (line.line, line.row.run)
     }
     guard problem == nil else { return }
     do { try net(line.row) } catch {
@@ -45,8 +60,25 @@ struct JournalEntry {
     }
   }
 
+  /// Throws if the lines are those of two entries, as in files that were joined. They would be
+  /// booked together, and perhaps twice. Call it after the last line.
+  func requireOneEntry() throws(FileFault) {
+    let half: Int = lineHashes.count / 2
+    let isSplit: Bool = lastRun.number != first.row.run
+    guard problem == nil, sum == 0, nets.contains(where: { $0.minorUnits != 0 }),
+      isSplit && (isEachRunBalanced || nets.allSatisfy(\.isRepeated))
+        || lineHashes[..<half] == lineHashes[half...]
+    else { return }
+    throw FileFault(
+      line: lastRun.line,
+      "the entry \(id.shown) already began in line \(first.line), and seems to be there twice. "
+        + "Remove the copy, give each entry its own id, or add up equal lines.")
+  }
+
   private mutating func net(_ line: FileRow) throws(RowProblem) {
-    let isZero: Bool = !line.movesMoney
+    // An entry's total has no account, and the same debit and credit.
+    let isZero: Bool =
+      !line.movesMoney || line.amount == nil && line.debit?.bytes == line.credit?.bytes
     guard let currency = rules.currency(line.currency?.bytes) else {
       guard !isZero else { return }
       throw RowProblem(unknownCurrency: line.currency?.bytes.text ?? "")
@@ -63,11 +95,17 @@ struct JournalEntry {
     if place == nets.count {
       guard nets.count < Self.accountCountMax else { throw Self.tooLarge }
       places[account] = place
-      nets.append(Net(account: account))
+      nets.append(Net(account: account, run: line.run))
     }
-    nets[place].minorUnits +=
+    let units: Int128 =
       try Self.units(line.amount, currency) + Self.units(line.debit, currency)
       - Self.units(line.credit, currency)
+    nets[place].minorUnits += units
+    nets[place].isRepeated = nets[place].run != line.run
+    sum += units
+    guard lineHashes.count < Self.accountCountMax else { return }
+    lineHashes.append(
+      account.hashValue ^ units.hashValue &+ (line.reference?.bytes ?? []).hashValue)
     // Even the sum of all accounts then fits 128 bits.
     guard nets[place].minorUnits.magnitude <= 1000 * Amount.minorUnitsMax else {
       throw Self.tooLarge
@@ -145,9 +183,10 @@ struct JournalEntry {
     guard rest != 0 else { return }
     throw RowProblem(
       code: "entry_unbalanced",
-      "an entry's adjacent lines must balance in each currency, but from line \(first.line) on the "
+      "an entry must balance in each currency, but in that of line \(first.line) the "
         + "\(rest > 0 ? "debits" : "credits") are larger by "
-        + "\(Amount.text(minorUnits: abs(rest), currency: currency)) \(currency.code)")
+        + "\(Amount.text(minorUnits: abs(rest), currency: currency)) \(currency.code)"
+        + (first.row.sign == nil ? "" : ". If the amounts have signs too, omit --word"))
   }
 }
 

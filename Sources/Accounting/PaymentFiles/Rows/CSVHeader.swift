@@ -2,12 +2,6 @@ import LedgerRecords
 
 /// The separator and the columns of a CSV file.
 struct CSVHeader {
-  /// The possible separators, in the order in which they are tried. The comma is last, because it
-  /// may also be a decimal mark.
-  static let separators = Array("\t;|,".utf8)
-  /// The maximum number of lines up to the header.
-  static let lineCountMax = 50
-
   let separator: UInt8
   let columns: [ColumnName]
   /// The header's line, or nil if the file has none, and options give the columns by number.
@@ -22,13 +16,8 @@ struct CSVHeader {
     var options = given
     let names = cells.prefix(1000).map { PaymentField.simpleName($0.trimmed.text) }
     // `syncpay reconcile` writes such files.
-    let isProposal: Bool = [PaymentFile.dateField, PaymentFile.proposalColumn].allSatisfy {
-      names.contains(PaymentField.simpleName($0))
-    }
-    if isProposal {
-      options.dateColumn = options.dateColumn ?? PaymentFile.dateField
-      options.ignoredColumns.append(PaymentFile.proposalColumn)
-    }
+    options.isProposal = names.contains(PaymentField.simpleName(PaymentFile.proposalColumn))
+    if options.isProposal { options.ignoredColumns.append(PaymentFile.proposalColumn) }
     let titles: [String] = cells.prefix(1000).map(\.trimmed.text)
     options = HledgerExport.options(titles: titles, options) ?? options
     self.options = options
@@ -48,69 +37,41 @@ struct CSVHeader {
 
   func position(of field: FileField) -> Int? { columns.firstIndex { $0.fields.contains(field) } }
 
-  /// Returns how many cells are the name of a known field.
-  private static func namedCount(
-    _ text: [UInt8], _ separator: UInt8, _ options: ReadingOptions
-  ) -> Int {
-    CSVRecord(text, separator: separator).cells.prefix(1000).count {
-      let name = $0.trimmed.text
-      return FileField(loosely: name, inJournal: options.isJournal) != nil
-        || options.isHistory && HledgerExport.isOwnTitle(name)
-        || !ColumnName(name, options).fields.isEmpty
-    }
+  /// Returns whether a cell is the name of a known field.
+  private static func isName(_ cell: Cell, _ options: ReadingOptions) -> Bool {
+    let name = cell.trimmed.text
+    return FileField(loosely: name, inJournal: options.isJournal) != nil
+      || options.isHistory && HledgerExport.isOwnTitle(name)
+      || !ColumnName(name, options).fields.isEmpty
   }
 
   /// Parses a line as a header, using the separator that yields the most known fields. Returns nil
   /// if there are fewer than two.
-  static func named(
-    by text: [UInt8], line: Int, separators: [UInt8] = separators, _ options: ReadingOptions
-  ) -> CSVHeader? {
-    let counts = separators.map { namedCount(text, $0, options) }
+  static func named(by place: HeaderLine, _ options: ReadingOptions) -> CSVHeader? {
+    let counts = place.splits.map { $0.cells.prefix(1000).count { isName($0, options) } }
     guard let most = counts.max(), most >= 2, let best = counts.firstIndex(of: most) else {
       return nil
     }
-    return CSVHeader(text, line: line, separator: separators[best], options)
+    return CSVHeader(place.text, line: place.line, separator: place.separators[best], options)
   }
 
-  /// A record as it is written, and the line on which it begins.
-  typealias Text = (line: Int, text: [UInt8])
-
-  /// Reads up to the header. Without a header, `first` is the first row. Returns nil if the file is
-  /// empty.
+  /// Reads up to the first row. Returns nil if the file is empty.
   static func find(
     in source: inout TextSource, _ options: ReadingOptions, _ remarks: inout Remarks
-  ) throws(FileFault) -> (header: CSVHeader, first: Text?)? {
-    var separators = separators
-    var titles: [Text] = []
-    while titles.count < lineCountMax {
-      let line = source.line
-      guard var text = try source.nextLine() else { break }
-      let word = text.drop { $0 == UInt8(ascii: "\"") }
-      if titles.isEmpty, word.count > 4, Array(word.prefix(4)).text.lowercased() == "sep=" {
-        separators = Array(word.dropFirst(4).prefix(1))
-        continue
-      }
-      // A spreadsheet puts quotes around a title that contains a line break.
-      while source.line - line < lineCountMax, text.count <= TextSource.rowByteCountMax,
-        separators.contains(where: { CSVRecord(text, separator: $0).isOpen }),
-        text.count(where: { $0 == 0x22 }) % 2 == 1, let more = try source.nextLine()
-      {
-        text += [0x0a] + more
-      }
-      guard text.contains(where: { !$0.isBlank && $0 != 0x22 && !separators.contains($0) }) else {
-        continue
-      }
-      let byName = named(by: text, line: line, separators: separators, options)
-      guard let header = byName ?? columnsByNumber(by: text, line: line, separators, options) else {
-        titles.append((line, text))
-        continue
-      }
-      try header.requireNoPayment(in: titles)
-      for title in titles { remarks.skip(title.text, line: title.line, as: "a title") }
-      if byName == nil, header.line != nil { remarks.skip(text, line: line, as: "the header") }
-      return (header, header.line == nil ? (line, text) : nil)
+  ) throws(FileFault) -> CSVHeader? {
+    let search = try HeaderSearch(in: &source) {
+      named(by: $0, options) ?? columnsByNumber(by: $0, options)
     }
-    guard let first = titles.first else { return nil }
+    if let (header, place) = search.found {
+      try header.requireNoPayment(in: search.titles)
+      for title in search.titles { remarks.skip(title.text, line: title.line, as: "a title") }
+      if header.line != nil, named(by: place, options) == nil {
+        remarks.skip(place.text, line: place.line, as: "the header")
+      }
+      if header.line == nil { source.putBack(place) }
+      return header
+    }
+    guard let first = search.titles.first else { return nil }
     let example: String = options.isJournal ? "account" : "receiver"
     throw FileFault(
       line: first.line,
@@ -131,29 +92,28 @@ struct CSVHeader {
 
   /// Returns the columns that options give by number, if the line has enough cells. It is a header
   /// if its amount is a word.
-  private static func columnsByNumber(
-    by text: [UInt8], line: Int, _ separators: [UInt8], _ options: ReadingOptions
-  ) -> CSVHeader? {
+  private static func columnsByNumber(by place: HeaderLine, _ options: ReadingOptions) -> CSVHeader?
+  {
     let amounts: [Int] = [.amount, .debit, .credit].compactMap {
       options.columns[$0].flatMap { Int($0) }
     }
     guard let amount = amounts.min(), amount > 0 else { return nil }
-    let all = separators.map { (separator: $0, cells: CSVRecord(text, separator: $0).cells) }
+    let all = place.splits
     if let row = all.first(where: { row in
       row.cells.count >= requiredCount(options) && amounts.contains { isAmount(row.cells[$0 - 1]) }
     }) {
-      return CSVHeader(text, line: nil, separator: row.separator, options)
+      return CSVHeader(place.text, line: nil, separator: row.separator, options)
     }
     let needed = max(options.columns.values.compactMap { Int($0) }.max() ?? amount, 2)
     guard let (separator, cells) = all.first(where: { $0.cells.count >= needed }) else {
       return nil
     }
     let isWord = !cells[amount - 1].isBlank && !cells[amount - 1].bytes.contains(where: \.isDigit)
-    return CSVHeader(text, line: isWord ? line : nil, separator: separator, options)
+    return CSVHeader(place.text, line: isWord ? place.line : nil, separator: separator, options)
   }
 
   /// Lines above the header are skipped, so none may be a payment.
-  private func requireNoPayment(in titles: [Text]) throws(FileFault) {
+  private func requireNoPayment(in titles: [HeaderLine]) throws(FileFault) {
     for title in titles {
       let all = CSVRecord(title.text, separator: separator).cells
       let cells = all.filter { !$0.isBlank }
@@ -182,9 +142,6 @@ struct CSVHeader {
       throw FileFault(
         "hledger numbers its transactions from 1. Pass --ids NAME as a prefix for them.")
     }
-    guard options.sender == nil, options.columns.keys.allSatisfy(options.fields.contains) else {
-      throw FileFault("a journal has no sender or receiver: omit --from and such a --column.")
-    }
     let found: [FileField] = options.fields.filter { $0.isAmount && position(of: $0) != nil }
     guard found != [.debit, .credit], found != [.amount] else { return }
     throw FileFault(
@@ -196,8 +153,7 @@ struct CSVHeader {
           : "Name them like --column debit=NAME, or ignore the others."))
   }
 
-  /// Throws unless there are columns for the sender, the receiver and the amount, and no unread
-  /// column could change a payment.
+  /// Throws unless there are columns for the sender, the receiver and the amount.
   func check() throws(FileFault) {
     let line = line ?? 1
     if options.isJournal { try checkJournal(line: line) }
@@ -218,7 +174,7 @@ struct CSVHeader {
       }
       guard required.contains(field) else { continue }
       let mayBeJournal: Bool =
-        options.isHistory && !options.isJournal && columns.contains { $0.purpose == .direction }
+        options.isHistory && !options.isJournal && position(of: .receiver) == nil
       throw FileFault(
         line: line,
         "none of the columns is the \(name): name it with --column \(name)=NAME"
@@ -231,21 +187,6 @@ struct CSVHeader {
     for given in options.selections.map(\.column)
     where columns.count(where: { $0.selections.contains { $0.column == given } }) != 1 {
       throw FileFault(line: line, "exactly one column must be '\(given)', which --only names.")
-    }
-    for (position, column) in columns.enumerated() where column.isUnknown {
-      if let field = column.nearFields.first(where: { self.position(of: $0) == nil }) {
-        throw column.fault(near: field, line: line)
-      }
-      guard self.position(of: .currency) == nil, options.currency == nil,
-        columns.allSatisfy({ $0.unit?.code == nil }),
-        !column.name.isEmpty || self.line == nil
-      else { continue }
-      let name = column.name.isEmpty ? "\(position + 1)" : column.name
-      // Ignoring the column would also skip the checks of its values, such as a failed status.
-      throw FileFault(
-        line: line,
-        "the column '\(name)' is not known, and nothing states the currency. Pass --currency CODE, "
-          + "or --column 'currency=\(name)' if that column has it.")
     }
   }
 }

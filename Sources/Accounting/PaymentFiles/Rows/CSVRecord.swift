@@ -61,20 +61,22 @@ struct CSVRecord {
   }
 }
 
-extension CSVRecord {
-  /// Parses the record that starts with a line, and reads further lines while a quoted cell is
-  /// open.
-  init(_ whole: inout [UInt8], separator: UInt8, line: Int, rest: inout TextSource)
-    throws(FileFault)
-  {
-    self.init(whole, separator: separator)
-    while isOpen {
-      guard whole.count <= TextSource.rowByteCountMax, let more = try rest.nextLine() else {
-        throw FileFault(
-          line: line, "a quotation mark is missing in \(Array(whole.prefix { $0 != 0x0a }).shown).")
+extension TextSource {
+  /// Removes the next record that is not empty, and returns it with its first line and its text.
+  mutating func nextRecord(separator: UInt8) throws(FileFault) -> (Int, [UInt8], CSVRecord)? {
+    while case let line = line, var whole = try nextLine() {
+      var record = CSVRecord(whole, separator: separator)
+      while record.isOpen {
+        guard whole.count <= Self.rowByteCountMax, let more = try nextLine() else {
+          throw FileFault(
+            line: line,
+            "a quotation mark is missing in \(Array(whole.prefix { $0 != 0x0a }).shown).")
+        }
+        whole += [0x0a] + more
+        record.add(more)
       }
-      whole += [0x0a] + more
-      add(more)
+      if !record.cells.allSatisfy(\.isBlank) { return (line, whole, record) }
     }
+    return nil
   }
 }

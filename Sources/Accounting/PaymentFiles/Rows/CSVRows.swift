@@ -5,7 +5,6 @@ struct CSVRows: RowSource {
   private(set) var text: TextSource
   private let header: CSVHeader
   private(set) var remarks = Remarks()
-  private var pending: CSVHeader.Text?
   /// The positions of the columns with amounts. Invariant: it is not empty.
   private let amountPositions: [Int]
   /// The number of columns up to the last one that has a name.
@@ -19,7 +18,6 @@ struct CSVRows: RowSource {
   /// amount may have been split at a comma.
   private var narrowest = Int.max
   private var split: (count: Int, line: Int, text: [UInt8])?
-  private var hasWarnedOfCells = false
   /// For a file without a header: the columns that its first row lacks.
   private var furtherColumns: [ColumnName] = []
 
@@ -30,38 +28,17 @@ struct CSVRows: RowSource {
   /// Reads the header. Returns nil if the file has nothing but empty rows.
   init?(_ source: TextSource, _ options: ReadingOptions) throws(FileFault) {
     var source = source
-    guard let found = try CSVHeader.find(in: &source, options, &remarks) else { return nil }
-    try found.header.check()
-    let columns = found.header.columns
+    guard let header = try CSVHeader.find(in: &source, options, &remarks) else { return nil }
+    try header.check()
+    let columns = header.columns
     text = source
-    header = found.header
-    pending = found.first
+    self.header = header
     firstFields = columns.map(\.fields.first)
     twins = columns.flatMap { column in column.fields.dropFirst().map { ($0, column.fields[0]) } }
     amountPositions = columns.indices.filter { columns[$0].fields.contains(where: \.isAmount) }
-    let hasDates: Bool = columns.contains(where: \.isValueDate)
-    let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnknown } ?? 0
-    namedColumnCount = found.header.line == nil ? columns.count : last + 1
+    let last = columns.lastIndex { !$0.name.isEmpty || !$0.isUnread } ?? 0
+    namedColumnCount = header.line == nil ? columns.count : last + 1
     isExported = columns.count(where: \.isAdded) >= PaymentFile.addedColumns.count
-    let unread = columns.filter { $0.isUnknown && !$0.name.isEmpty }.map {
-      Array($0.name.utf8).shown
-    }
-    if !unread.isEmpty {
-      let advice = !hasDates ? columns.compactMap(\.dateAdvice).first : nil
-      remarks.warn(
-        "these columns are not read: \(unread.joined(separator: ", "))."
-          + (advice.map { " " + $0 } ?? ""))
-    }
-    for name in options.ignoredColumns {
-      guard Int(name) == nil,
-        !columns.contains(where: {
-          PaymentField.simpleName($0.name) == PaymentField.simpleName(name)
-        }),
-        FileField(loosely: name, inJournal: options.isJournal).flatMap({ options.columns[$0] })
-          == nil
-      else { continue }
-      remarks.warn("none of the columns is '\(name)', which --ignore-column names.")
-    }
   }
 
   var dialect: String {
@@ -71,13 +48,8 @@ struct CSVRows: RowSource {
   }
 
   mutating func next() throws(FileFault) -> FileRow? {
-    while true {
-      let line = pending?.line ?? text.line
-      guard var whole = pending == nil ? try text.nextLine() : pending?.text else { return nil }
-      pending = nil
-      let record = try CSVRecord(&whole, separator: header.separator, line: line, rest: &text)
+    while let (line, whole, record) = try text.nextRecord(separator: header.separator) {
       let cells = record.cells
-      guard !cells.allSatisfy(\.isBlank) else { continue }
       let hasAmount: Bool = amountPositions.contains {
         $0 < cells.count && cells[$0].bytes.contains(where: \.isDigit)
       }
@@ -97,12 +69,15 @@ struct CSVRows: RowSource {
       }
       return try row(cells, line: line)
     }
+    return nil
   }
 
   /// Returns whether a line repeats the header, as in files that were joined. Throws if it is
   /// another one.
   private func isHeader(_ text: [UInt8], line: Int) throws(FileFault) -> Bool {
-    guard let other = CSVHeader.named(by: text, line: line, options) else { return false }
+    guard let other = CSVHeader.named(by: HeaderLine(line: line, text: text), options) else {
+      return false
+    }
     let names = { (header: CSVHeader) in header.columns.map { PaymentField.simpleName($0.name) } }
     guard other.separator == header.separator, names(other) == names(header) else {
       throw FileFault(
@@ -147,12 +122,6 @@ struct CSVRows: RowSource {
           + "amount with a comma needs quotation marks; otherwise all rows must have the same "
           + "number of fields.")
     }
-    guard !hasWarnedOfCells, header.columns.last?.fields.isEmpty == false,
-      !cells.dropFirst(namedColumnCount).allSatisfy(\.isBlank)
-    else { return }
-    hasWarnedOfCells = true
-    remarks.warn(
-      "line \(line) has more than \(namedColumnCount) cells; the further ones are not read.")
   }
 
   private func countFault(_ cells: [Cell], _ text: [UInt8], line: Int) -> FileFault {
@@ -178,8 +147,8 @@ struct CSVRows: RowSource {
         try row.take(cell, of: column)
         continue
       }
-      guard cell.bytes.reduce(0, |) < 0x80 || cell.isUTF8 else { throw text.invalid(line: line) }
       if header.isPadded, cell.kind == .plain { cell.bytes = cell.trimmed }
+      if field == .currency { row.currencyColumn = column }
       row[field] = cell
     }
     for (place, cell) in cells.dropFirst(namedColumnCount).enumerated() where header.line == nil {
@@ -195,8 +164,4 @@ struct CSVRows: RowSource {
     }
     return row
   }
-}
-
-extension Cell {
-  fileprivate var isUTF8: Bool { String(validating: bytes, as: UTF8.self) != nil }
 }

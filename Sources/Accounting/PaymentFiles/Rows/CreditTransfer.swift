@@ -4,6 +4,12 @@ import PlainText
 
 /// What a pain.001 says of a payment besides its fields.
 package final class CreditTransfer: Sendable {
+  /// The keys of the metadata with the file's `MsgId`, and with a digest of all its payments.
+  package static let messageKey: String = "message_id"
+  package static let digestKey: String = "file_digest"
+
+  /// The file's `MsgId`, or a hash of one that is longer than the standard allows.
+  package let messageID: String
   /// The first part of the payment's id. The rest counts how often this stem has occurred in the
   /// file.
   package let stem: String, place: Int
@@ -23,10 +29,11 @@ package final class CreditTransfer: Sendable {
   let earlier: [(FileField, [UInt8])]
 
   init(
-    stem: String, place: Int, isUnnamed: Bool, day: String, otherIDs: [[UInt8]],
+    messageID: String, stem: String, place: Int, isUnnamed: Bool, day: String, otherIDs: [[UInt8]],
     metadata: [(key: StaticString, value: [UInt8])],
     earlier: [(FileField, [UInt8])]
   ) {
+    self.messageID = messageID
     self.stem = stem
     self.place = place
     self.isUnnamed = isUnnamed
@@ -143,6 +150,8 @@ struct CreditTransferFields {
     }
     let earlier = Self.text(["RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Ustrd"], in: own, or: endToEnd)
     row.transfer = CreditTransfer(
+      messageID: name.count <= 35
+        ? name.text : String(Digest256Hasher.digest(name.span.bytes).hexadecimal.prefix(35)),
       stem: stem(named), place: place, isUnnamed: isUnnamed, day: day,
       otherIDs: others.map { Array((stem(digest($0)) + String(place)).utf8) },
       metadata: metadata.filter { !$0.value.isEmpty },

@@ -43,7 +43,7 @@ struct CreditTransferRows: RowSource {
     text = source
     self.options = options
     self.isPipe = isPipe
-    reader = try XMLReader()
+    reader = XMLReader()
     fields = try CreditTransferFields(options)
     while try text.peek()?.isBlank == true { _ = try text.next() }
     skippedLineCount = text.line - 1

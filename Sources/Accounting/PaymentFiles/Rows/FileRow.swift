@@ -2,7 +2,7 @@ import LedgerRecords
 
 /// A cell of CSV, or a value of JSON.
 struct Cell: Sendable {
-  enum Kind: Sendable {
+  enum Kind: UInt8, Sendable {
     case plain, quoted
     /// A string of JSON, or a text that has been read.
     case string
@@ -33,8 +33,6 @@ struct FileRow: Sendable {
   let line: Int
   /// Whether the row has the columns that an export adds.
   var isExported = false
-  /// The members of a JSON object that are no fields, as they were written.
-  var others: [[UInt8]] = []
   /// The currency's symbol in the name of the amount's column.
   var symbol: String?
   /// Whether ``symbol`` applies only if nothing else states the currency.
@@ -50,20 +48,26 @@ struct FileRow: Sendable {
   /// A text whose leading apostrophe was kept, although it may be an export's escape for a formula.
   var keptGuard: [UInt8]?
   /// The account of a journal's line is its `sender`, because a debit is what an account sends.
-  var id, sender, receiver, amount, currency, reference, debit, credit: Cell?
+  var id, sender, receiver, amount, currency, reference, debit, credit, sign: Cell?
+  /// The column that ``currency`` is from.
+  var currencyColumn: ColumnName?
+  /// For a journal, the number of the run of adjacent lines with one id to which the line belongs.
+  var run: Int = 0
   /// Whether the amount was negative, so that the sender and the receiver were exchanged.
   var isReversed: Bool = false
-  /// The row's value date; blank if it has none, and nil if the file's dates are not read.
+  /// The row's value date. Once the row is read, it is like 2026-01-02 or nil.
   var date: Cell?
   private var hasDates: (first: Bool, second: Bool) = (false, false)
   /// The column that ``date`` is from.
   private(set) var dateColumn: ColumnName?
   var dateRemark: DateReader.Remark?
   var metadata: [(key: [UInt8], value: [UInt8])] = []
-  /// The cells of the columns that are neither read nor ignored.
+  /// The cells with a value in the columns that ``UnreadColumns`` watches.
   var unread: [(column: ColumnName, cell: Cell)] = []
   /// Whether a ``RowSelection`` excludes the row.
   var isLeftOut: Bool = false
+  /// Whether a cell that is not blank excludes the row.
+  var hasOtherValue: Bool = false
 
   init(line: Int) { self.line = line }
 
@@ -75,6 +79,7 @@ struct FileRow: Sendable {
       case .sender, .account: sender
       case .debit: debit
       case .credit: credit
+      case .sign: sign
       case .receiver: receiver
       case .amount: amount
       case .currency: currency
@@ -87,6 +92,7 @@ struct FileRow: Sendable {
       case .sender, .account: sender = newValue
       case .debit: debit = newValue
       case .credit: credit = newValue
+      case .sign: sign = newValue
       case .receiver: receiver = newValue
       case .amount: amount = newValue
       case .currency: currency = newValue
@@ -134,16 +140,16 @@ struct FileRow: Sendable {
 
   /// Leaves the row out unless a cell passes the selections of its column.
   mutating func select(by cell: Cell, of column: ColumnName) {
-    if !column.selections.allSatisfy({ $0.accepts(cell.bytes) }) { isLeftOut = true }
+    guard !column.selections.allSatisfy({ $0.accepts(cell.bytes) }) else { return }
+    isLeftOut = true
+    hasOtherValue = hasOtherValue || !cell.isBlank
   }
 
   /// Handles a cell that belongs to no payment field.
   mutating func take(_ cell: Cell, of column: ColumnName) throws(FileFault) {
-    if column.isUnread { unread.append((column, cell)) }
-    guard let key = column.metadataKey, !cell.isBlank else { return }
-    guard String(validating: cell.bytes, as: UTF8.self) != nil else {
-      throw FileFault(line: line, "'\(column.name)' is not UTF-8. Name the file's --encoding.")
-    }
+    guard !cell.isBlank else { return }
+    if column.isWatched { unread.append((column, cell)) }
+    guard let key = column.metadataKey else { return }
     guard !metadata.contains(where: { $0.key == key }) else {
       throw FileFault(line: line, "'\(column.name)' is specified twice: remove one.")
     }

@@ -7,18 +7,12 @@ struct JSONRows: RowSource {
     depthMax: JSONLimits.depthCeiling, stringByteCountMax: TextSource.rowByteCountMax,
     numberByteCountMax: TextSource.rowByteCountMax)
 
-  private struct Key {
-    let column: ColumnName
-    let nearFields: [FileField]
-    let isExact: Bool
-  }
-
   private(set) var text: TextSource
   private let options: ReadingOptions
   /// The line on which the open array begins.
   private var arrayLine: Int?
   /// The keys of recent objects.
-  private var recentKeys: [[UInt8]: Key] = [:]
+  private var recentKeys: [[UInt8]: ColumnName] = [:]
 
   /// The selections whose keys the current object has not had yet.
   private var openSelections: [RowSelection] = []
@@ -30,9 +24,7 @@ struct JSONRows: RowSource {
 
   var isJSON: Bool { true }
   var dialect: String { "JSON" }
-  private(set) var remarks = Remarks()
-  /// The keys that `/v1/operations` would act on, and that no warning has mentioned yet.
-  private var unreportedKeys: Set<String> = ["force", PaymentFile.dateField]
+  var remarks: Remarks { Remarks() }
 
   mutating func next() throws(FileFault) -> FileRow? {
     while let byte = try text.peek() {
@@ -85,7 +77,7 @@ struct JSONRows: RowSource {
     return bytes
   }
 
-  private typealias Member = (key: [UInt8], cell: Cell, range: Range<Int>)
+  private typealias Member = (key: [UInt8], cell: Cell)
 
   private static func members(_ object: [UInt8]) throws(JSONError) -> [Member] {
     let span = object.span.bytes
@@ -102,24 +94,20 @@ struct JSONRows: RowSource {
         case .number(let number): Cell(bytes: number.text(in: span), kind: .number)
         case .null: Cell(bytes: [])
         case .object, .array, .boolean:
-          Cell(bytes: oneLine(object[start..<scanner.offset]), kind: .other)
+          Cell(bytes: object[start..<scanner.offset].filter { $0 != 0x0a }, kind: .other)
         }
-      members.append((key.utf8(in: span), cell, key.range.lowerBound - 1..<scanner.offset))
+      members.append((key.utf8(in: span), cell))
     }
     try scanner.finish(in: span)
     return members
   }
 
-  private static func oneLine(_ json: ArraySlice<UInt8>) -> [UInt8] { json.filter { $0 != 0x0a } }
-
-  private mutating func key(_ name: [UInt8]) -> Key {
+  private mutating func key(_ name: [UInt8]) -> ColumnName {
     if let known = recentKeys[name] { return known }
     if recentKeys.count >= 256 { recentKeys.removeAll() }
     let column = ColumnName(name.text, options)
-    let isExact = column.fields.contains { (options.columns[$0] ?? $0.rawValue) == column.name }
-    let key = Key(column: column, nearFields: column.nearFields, isExact: isExact)
-    recentKeys[name] = key
-    return key
+    recentKeys[name] = column
+    return column
   }
 
   private mutating func take(_ cell: Cell, of column: ColumnName, into row: inout FileRow)
@@ -136,7 +124,7 @@ struct JSONRows: RowSource {
       let members = try? Self.members(cell.bytes), members.allSatisfy({ !$0.key.isEmpty })
     else { throw FileFault(line: row.line, "'metadata' must be an object whose keys have names.") }
     for member in members {
-      try take(member.cell, of: key(ColumnName.metadataPrefix.utf8 + member.key).column, into: &row)
+      try take(member.cell, of: key(ColumnName.metadataPrefix.utf8 + member.key), into: &row)
     }
   }
 
@@ -144,54 +132,39 @@ struct JSONRows: RowSource {
     let members: [Member]
     do { members = try Self.members(object) } catch {
       let line = line + object.prefix(error.offset).count { $0 == 0x0a }
-      guard error.reason != .invalidUTF8 else { throw text.invalid(line: line) }
       throw FileFault(line: line, "\(object.shown) is not JSON. \(error.explanation).")
     }
     var row = FileRow(line: line)
     let keys = members.map { key($0.key) }
     openSelections = options.selections
     for (member, key) in zip(members, keys) {
-      if options.isHistory, key.column.isUnknown, key.column.name == "metadata" {
+      if options.isHistory, key.isUnread, key.name == "metadata" {
         try take(metadata: member.cell, into: &row)
         continue
       }
-      try take(member.cell, of: key.column, into: &row)
-      if key.column.isValueDate {
-        try row.take(date: member.cell, of: key.column)
-      } else if key.column.isUnknown || key.column.isAdded {
-        row.others.append(Self.oneLine(object[member.range]))
-        if !member.cell.isBlank, let name = unreportedKeys.remove(key.column.name) {
-          remarks.warn(
-            "the key '\(name)' is not read." + (key.column.dateAdvice.map { " " + $0 } ?? ""))
-        }
-      }
-      for field in key.column.fields
-      where key.isExact
-        || !keys.contains(where: { $0.isExact && $0.column.fields.contains(field) })
-      {
+      try take(member.cell, of: key, into: &row)
+      if key.isValueDate { try row.take(date: member.cell, of: key) }
+      for field in key.fields {
+        if field == .currency { row.currencyColumn = key }
         guard row[field] == nil else {
           throw FileFault(line: line, "the \(field.rawValue) is specified twice: remove one.")
         }
         row[field] = member.cell
       }
     }
-    row.isExported = keys.count(where: \.column.isAdded) >= PaymentFile.addedColumns.count
+    row.isExported = keys.count(where: \.isAdded) >= PaymentFile.addedColumns.count
     for (member, key) in zip(members, keys) {
-      try row.take(key.column.unit)
-      if key.column.isSequence { row.take(sequence: member.cell) }
+      try row.take(key.unit)
+      if key.isSequence { row.take(sequence: member.cell) }
     }
     if !openSelections.allSatisfy({ $0.accepts([]) }) { row.isLeftOut = true }
     guard !row.isLeftOut else { return row }
-    for key in keys {
-      guard let field = key.nearFields.first(where: { row[$0] == nil }) else { continue }
-      throw key.column.fault(near: field, line: line)
-    }
     for field in options.fields
     where row[field] == nil && ![.reference, .debit, .credit].contains(field) {
       guard let name = options.columns[field] else { continue }
       throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
     }
-    if row.date == nil, let name = options.dateColumn {
+    if row.date == nil, options.date == nil, let name = options.dateColumn {
       throw FileFault(line: line, "the object has no key '\(name)', which --column names.")
     }
     guard

@@ -4,7 +4,7 @@ import LedgerRecords
 package struct RowSelection: Sendable {
   /// The column's name or number, or a key of JSON.
   package let column: String
-  private var values: Set<String> = []
+  package private(set) var values: Set<String> = []
 
   /// Returns a selection for each column. Several values for one column are alternatives.
   package static func all(_ pairs: [(column: String, value: String)]) -> [RowSelection] {

@@ -42,6 +42,14 @@ package struct BankAmount: Hashable, Sendable, AdditiveArithmetic {
 }
 
 extension BankAmount {
+  /// Reads an amount as a person types it, in the currency with this code.
+  package init(typed text: [UInt8], in code: String, mark: DecimalMark?) throws(FileFault) {
+    guard let amount = AmountText(AmountText.text(text, without: code)) else {
+      throw FileFault("\(text.shown) is not an amount: write it like -1250.50.")
+    }
+    try self.init(amount.number(in: code, mark: mark), line: 0)
+  }
+
   /// Reads digits with an optional sign, and a point or a comma before the decimals. With
   /// `impliedDecimals`, the text has no decimal mark, and that many digits are decimals.
   init(_ text: some Collection<UInt8>, impliedDecimals: Int? = nil, line: Int) throws(FileFault) {

@@ -13,10 +13,7 @@ package struct BankFileOptions: Sendable, Equatable {
 
   package enum Fees: String, CaseIterable, Sendable { case separate, included }
 
-  private static let layoutLineCountMax: Int = 1000
-
-  /// The encoding, by a name that iconv(3) knows. If it is nil, UTF-8, UTF-16 and Windows-1252 are
-  /// detected.
+  /// The encoding, by a name that iconv(3) knows; nil: what the file declares, or UTF-8.
   package var encoding: String?
   /// The currency of a CSV file that names none, in capitals.
   package var currency: String?
@@ -35,25 +32,21 @@ package struct BankFileOptions: Sendable, Equatable {
 
   /// Reads a layout file.
   package init(layout input: FileInput) throws(FileFault) {
-    var text = try TextSource(input, encoding: "UTF-8")
-    var settings: [(name: String, value: String)] = []
-    while case let line = text.line, let whole = try text.nextLine()?.bankValue {
-      guard line <= Self.layoutLineCountMax else {
-        throw FileFault(line: line, "a layout has at most \(Self.layoutLineCountMax) lines.")
-      }
-      guard whole.first ?? UInt8(ascii: "#") != UInt8(ascii: "#") else { continue }
-      let name: [UInt8] = Array(whole.prefix { !$0.isBlank })
-      let value: String = Array(whole.dropFirst(name.count)).bankText()
-      settings.append((name.text.lowercased(), value))
-      do { try set(name.text.lowercased(), to: value) } catch {
-        throw FileFault(line: line, error.message)
-      }
-    }
-    try set(settings)
+    try set(
+      Layout.settings(in: input) { setting throws(FileFault) in
+        var trial = BankFileOptions()
+        try trial.set([setting])
+      })
+  }
+
+  /// Whether the options say which amounts of a CSV file are debits.
+  var statesSigns: Bool {
+    signs != nil || words[.debit] ?? words[.credit] != nil
+      || columns[.debit] != nil && columns[.credit] != nil
   }
 
   /// Applies settings over the current ones. They must not contradict each other.
-  package mutating func set(_ settings: [(name: String, value: String)]) throws(FileFault) {
+  package mutating func set(_ settings: [Layout.Setting]) throws(FileFault) {
     for (name, value) in settings { try set(name, to: value) }
     for (name, value) in settings {
       var again: BankFileOptions = self
@@ -65,42 +58,30 @@ package struct BankFileOptions: Sendable, Equatable {
   }
 
   private mutating func set(_ name: String, to value: String) throws(FileFault) {
-    let parts: [String] = value.utf8
-      .split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-      .map { Array($0).bankText() }
-    func choice<Choice: RawRepresentable<String> & CaseIterable>(
-      among all: [Choice] = Array(Choice.allCases), form: String = ""
-    ) throws(FileFault) -> Choice {
-      let found: Choice? = all.first { $0.rawValue == parts[0].lowercased() }
-      if let found, parts.count == (form.isEmpty ? 1 : 2) { return found }
-      throw FileFault(
-        "\(name) '\(value)' must be \(form.isEmpty ? "" : form + ", with ")one of: "
-          + all.map(\.rawValue).joined(separator: ", ") + ".")
-    }
+    let setting: Layout.Setting = (name, value)
+    let parts: [String] = Layout.parts(of: value)
     switch name {
     case "encoding": encoding = value
     case "currency": currency = value.uppercased()
-    case "decimal-mark": decimalMark = try choice() as DecimalMark
-    case "date-order": dateOrder = try choice() as DateOrder
-    case "signs": signs = try choice() as Signs
-    case "fees": fees = try choice() as Fees
+    case "decimal-mark": decimalMark = try Layout.choice(in: setting) as DecimalMark
+    case "date-order": dateOrder = try Layout.choice(in: setting) as DateOrder
+    case "signs": signs = try Layout.choice(in: setting) as Signs
+    case "fees": fees = try Layout.choice(in: setting) as Fees
     case "ignore-column": if !ignoredColumns.contains(value) { ignoredColumns.append(value) }
     case "column":
-      let field: StatementField = try choice(form: "FIELD=COLUMN")
+      let field: StatementField = try Layout.choice(in: setting, form: "FIELD=COLUMN")
       columns[field] = parts[1]
     case "word":
-      let meaning: WordMeaning = try choice(form: "MEANING=TEXT")
+      let meaning: WordMeaning = try Layout.choice(in: setting, form: "MEANING=TEXT")
       state(parts[1].lowercased(), as: meaning)
     case "written":
-      let field: StatementField = try choice(among: [.debit, .credit, .fee], form: "KIND=SIGN")
+      let field: StatementField = try Layout.choice(
+        in: setting, among: [.debit, .credit, .fee], form: "KIND=SIGN")
       guard ["negative", "positive"].contains(parts[1]) else {
         throw FileFault("\(name) '\(value)' must end with =negative or =positive.")
       }
       areNegative[field] = parts[1] == "negative"
-    default:
-      throw FileFault(
-        "\(Array(name.utf8).shown) is not a layout setting. To create a layout, pass "
-          + "--show --write-layout.")
+    default: throw Layout.unknown(name)
     }
     if value.isEmpty { throw FileFault("\(name) needs a value.") }
   }
@@ -112,41 +93,15 @@ package struct BankFileOptions: Sendable, Equatable {
 
   /// The text of a layout file.
   package var layoutText: String {
-    func stated(_ meaning: WordMeaning) -> [String?] {
-      meaning.alternatives.flatMap { one in
-        words[one, default: []].sorted().map { "word \(one.rawValue)=\($0)" }
-      }
-    }
-    let fields: [StatementField] = StatementField.allCases
-    let named: [String?] = fields.map { one in columns[one].map { "column \(one.rawValue)=\($0)" } }
-    let written: [String?] = fields.map { one in
-      areNegative[one].map { "written \(one.rawValue)=\($0 ? "negative" : "positive")" }
-    }
-    let sections: [(comment: String, lines: [String?])] = [
-      (
-        "The layout of a bank's CSV files, for syncpay reconcile --layout.\n"
-          + "# Each line is an option of that command, without its dashes.",
-        [encoding.map { "encoding \($0)" }, currency.map { "currency \($0)" }]
-      ),
-      ("The columns, by title or number.", named + ignoredColumns.map { "ignore-column \($0)" }),
-      (
-        "date-order is dmy, mdy or ymd, and decimal-mark is point or comma.",
-        [dateOrder.map { "date-order \($0)" }, decimalMark.map { "decimal-mark \($0)" }]
-      ),
-      (
-        "Set 'signs' to 'amount' if debits are negative, to 'reversed' if they are "
-          + "positive, or to 'column' if a column marks them ('word debit=TEXT' and 'word "
-          + "credit=TEXT').",
-        [signs.map { "signs \($0)" }, fees.map { "fees \($0)" }] + written + stated(.debit)
-      ),
-      ("To define a status, add 'word booked=TEXT' or 'word unbooked=TEXT'.", stated(.booked)),
-      (
-        "To treat rows that contain TEXT as balances, to skip them, or to treat them as "
-          + "entries, add 'word balance=TEXT', 'word skip=TEXT' or 'word entry=TEXT'.",
-        stated(.entry)
-      ),
+    var lines: [String?] = [
+      encoding.map { "encoding \($0)" }, currency.map { "currency \($0)" },
+      dateOrder.map { "date-order \($0)" }, decimalMark.map { "decimal-mark \($0)" },
+      signs.map { "signs \($0)" }, fees.map { "fees \($0)" },
     ]
-    return sections.map { "# \($0)\n" + $1.compactMap { $0.map { $0 + "\n" } }.joined() }
-      .joined(separator: "\n")
+    lines += columns.map { "column \($0.rawValue)=\($1)" }.sorted()
+    lines += areNegative.map { "written \($0.rawValue)=\($1 ? "negative" : "positive")" }.sorted()
+    lines += words.flatMap { meaning, all in all.map { "word \(meaning)=\($0)" } }.sorted()
+    lines += ignoredColumns.map { "ignore-column " + $0 }
+    return Layout.text(lines.compactMap(\.self), for: "syncpay reconcile")
   }
 }

@@ -57,7 +57,7 @@ struct CamtReader {
     var text = source
     var reader = Self()
     var hasMessage = false
-    let xml = try XMLReader()
+    let xml = XMLReader()
     while try text.peek()?.isBlank == true { _ = try text.next() }
     var piece: [UInt8]
     repeat {

@@ -11,7 +11,8 @@ package struct DecidedMatch: Sendable {
 
   /// Returns the rows of a CSV file that decide something: both ids, or one with a note.
   package static func all(in input: FileInput) throws(FileFault) -> [DecidedMatch] {
-    var rows = try NamedColumns(input, columns, requiredCount: 2)
+    var rows = try NamedColumns(
+      TextSource(input, isOwn: true), columns, required: [["bank_id"], ["ledger_id"]])
     var all: [DecidedMatch] = []
     while let (line, written, _) = try rows.next() {
       let cells = written.map { $0.bankText() }

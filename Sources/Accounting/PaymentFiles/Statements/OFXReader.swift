@@ -4,6 +4,11 @@ import LedgerRecords
 /// value ends at the next tag.
 struct OFXReader {
   private static let statements: Set = ["STMTRS", "CCSTMTRS", "INVSTMTRS"]
+  /// The values of `TRNTYPE` that have one direction. The others depend on the amount's sign.
+  private static let debitTypes: Set<String?> = [
+    "DEBIT", "FEE", "SRVCHG", "CHECK", "PAYMENT", "CASH", "DIRECTDEBIT", "REPEATPMT",
+  ]
+  private static let creditTypes: Set<String?> = ["CREDIT", "DEP", "DIRECTDEP", "DIV"]
 
   private var statement: ReadStatement?
   /// The values of the entry that is open.
@@ -12,7 +17,6 @@ struct OFXReader {
   private var balanceDay: Day?
   /// Whether the entry's amount is in the currency that it names.
   private var isForeign = false
-  private var hasPositiveDebit = false
   private var isInDocument = false
 
   static func recognizes(_ lines: [ArraySlice<UInt8>]) -> Bool {
@@ -160,7 +164,10 @@ struct OFXReader {
     let type = values["TRNTYPE"]?.text.uppercased()
     entry.add(code: values["TRNTYPE"] ?? [])
     entry.isBooked = values["STMTTRNP"] == nil && type != "HOLD"
-    if type == "DEBIT", (-entry.amount).isNegative { hasPositiveDebit = true }
+    entry.hasOtherType =
+      entry.amount != .zero
+      && (entry.amount.isNegative ? Self.creditTypes : Self.debitTypes).contains(
+        type)
     if exchange(&isForeign, with: false), let code = values["CURSYM"]?.text.uppercased(),
       code != statement?.currency
     {
@@ -198,7 +205,9 @@ struct OFXReader {
       whole.faults.append(
         "its investment transactions are not read: \(lines.count), the first in line \(lines[0]).")
     }
-    if exchange(&hasPositiveDebit, with: false), files.options.signs != .amount {
+    if whole.entries.contains(where: { $0.hasOtherType && $0.codes == ["DEBIT"] }),
+      files.options.signs != .amount
+    {
       // Where no amount is negative, the bank may have omitted all signs.
       let text: String =
         "an entry of the type DEBIT has a positive amount, and is read as a credit."

@@ -13,18 +13,20 @@ package struct ProposalRule: Sendable {
   package let text: String
   /// The bank's transaction code, or empty for any.
   package let code: String
-  /// Whether money leaves the bank account, or nil for both directions.
-  package let isOut: Bool?
+  /// Whether money leaves the bank account.
+  package let isOut: Bool
   /// The largest amount, without its sign.
-  package let amountMax: BankAmount?
+  package let amountMax: BankAmount
   /// The other account of the proposed payment, or nil for the usual one.
   package let account: String?
 
   /// Reads the rules of a CSV file. `currency` is the code of the bank account's currency.
   package static func all(in input: FileInput, currency: String) throws(FileFault) -> [ProposalRule]
   {
+    var rows = try NamedColumns(
+      TextSource(input, isOwn: true), columns, required: [["text", "code"]])
     // A misspelled column would silently widen every rule.
-    var rows = try NamedColumns(input, someOf: columns, ignoring: ["note", "notes", "comment"])
+    try rows.requireKnownColumns(ignoring: ["note", "notes", "comment"])
     var all: [(line: Int, cells: [[UInt8]])] = []
     while let (line, cells) = try rows.nextWhole() {
       guard all.count < countMax else {
@@ -51,29 +53,24 @@ package struct ProposalRule: Sendable {
       throw FileFault("\(cell.shown) has no word. A rule compares whole words, without patterns.")
     }
     let direction: String = cells[2].text.lowercased()
-    guard ["", "in", "out"].contains(direction) else {
+    guard !direction.isEmpty, !cells[3].isEmpty else {
+      throw FileFault("a rule needs a direction, which is in or out, and an amount_max.")
+    }
+    guard ["in", "out"].contains(direction) else {
       throw FileFault("the direction \(cells[2].shown) is neither in nor out.")
     }
-    isOut = direction.isEmpty ? nil : direction == "out"
-    amountMax = cells[3].isEmpty ? nil : try Self.amount(cells[3], currency, mark)
+    isOut = direction == "out"
+    guard let most = try? BankAmount(typed: cells[3], in: currency, mark: mark), !most.isNegative
+    else {
+      throw FileFault(
+        "amount_max \(cells[3].shown) is not a clear amount in \(currency) without a sign: write "
+          + "it like 1250 or 12.50.")
+    }
+    amountMax = most
     guard cells[4].isEmpty || (try? NameText.accountName(cells[4])) != nil else {
       throw FileFault("\(cells[4].shown) is not the name of an account.")
     }
     account = cells[4].isEmpty ? nil : NameText.trimmed(cells[4].text)
-  }
-
-  private static func amount(_ cell: [UInt8], _ currency: String, _ mark: DecimalMark?)
-    throws(FileFault) -> BankAmount
-  {
-    guard let text = AmountText(AmountText.text(cell, without: currency)), !text.isNegative,
-      let number = try? text.number(in: currency, mark: mark),
-      let amount = try? BankAmount(number, line: 0)
-    else {
-      throw FileFault(
-        "amount_max \(cell.shown) is not a clear amount in \(currency) without a sign: write it "
-          + "like 1250 or 12.50.")
-    }
-    return amount
   }
 }
 

@@ -44,6 +44,8 @@ package struct ReadStatement: Sendable {
   package private(set) var omitted: [Omission: [Int]] = [:]
   /// Whether syncpay has written the statement, so that it has the signs of the ledger's account.
   package var isOwn = false
+  /// Whether the format, an option or a layout says which amounts are debits.
+  package var areSignsStated: Bool = true
 
   package init(_ format: Format, line: Int) {
     self.format = format
@@ -59,6 +61,24 @@ package struct ReadStatement: Sendable {
   package var addsUp: Bool? {
     guard let opening, let closing else { return nil }
     return opening + bookedSum == closing
+  }
+
+  /// Takes the balances that the user has stated.
+  package mutating func state(opening: BankAmount?, closing: BankAmount?) {
+    let own: [BankAmount?] = [self.opening, isClosingOfOtherDay ? nil : self.closing]
+    for (name, (own, stated)) in zip(["opening", "closing"], zip(own, [opening, closing])) {
+      guard let own, let stated, own != stated else { continue }
+      faults.append(
+        "its \(name) balance is \(own.text(in: currency)), and --\(name)-balance says "
+          + "\(stated.text(in: currency)).")
+    }
+    self.opening = opening ?? self.opening
+    self.closing = closing ?? self.closing
+    if closing != nil { isClosingOfOtherDay = false }
+    for place in entries.indices {
+      if opening != nil { entries[place].isBeforeBalances = false }
+      if closing != nil { entries[place].isAfterBalances = false }
+    }
   }
 
   /// Notes a fault unless the statement has as many entries as it states.
@@ -115,12 +135,12 @@ package struct BankEntry: Sendable {
   package var parts: [BankDetails] = []
   /// The number of the payments of a batch, if the bank states it.
   package var partCount: Int?
-  /// Whether a CSV file lists the entry as booked, but gives it no balance although all older rows
-  /// have one.
-  package var mayBePending: Bool = false
-  /// The position of the entry's CSV file among those that were read, if nothing confirms the
-  /// file's signs.
-  package var unconfirmedFile: Int?
+  /// Whether a CSV file has the entry before the first or after the last of its balances. The
+  /// statement's own balance is then only computed, and confirms nothing.
+  package var isBeforeBalances: Bool = false
+  package var isAfterBalances: Bool = false
+  /// Whether the entry's type, such as `DEBIT`, contradicts the sign of its amount.
+  package var hasOtherType: Bool = false
 
   package init(line: Int) { self.line = line }
 
@@ -188,21 +208,14 @@ package struct BankDetails: Sendable {
 }
 
 extension [UInt8] {
-  /// The text as UTF-8. Invalid UTF-8 is read as Windows-1252.
-  private var utf8Text: [UInt8] {
-    guard reduce(0, |) >= 0x80, String(validating: self, as: UTF8.self) == nil else { return self }
-    return Converter(from: "windows-1252")?.convert(self) ?? self
-  }
-
-  /// The text as UTF-8, without leading or trailing white space.
-  var bankValue: [UInt8] { Cell(bytes: utf8Text).trimmed }
+  /// The text without leading or trailing white space.
+  var bankValue: [UInt8] { Cell(bytes: self).trimmed }
 
   /// Returns the text in one line, with single spaces.
   func bankText(byteCountMax: Int = 1024) -> String {
-    let bytes = utf8Text
     var plain: [UInt8] = []
-    plain.reserveCapacity(bytes.count)
-    for byte in bytes {
+    plain.reserveCapacity(count)
+    for byte in self {
       if plain.count >= byteCountMax, byte & 0xc0 != 0x80 { break }
       if byte > 0x20, byte != 0x7f {
         plain.append(byte)

@@ -24,11 +24,11 @@ package struct StatementFiles {
     self.countMax = countMax
   }
 
-  /// Reads a file, possibly twice, and adds its statements. Throws if it has none.
+  /// Reads a file, and adds its statements. Throws if it has none.
   package mutating func read(_ input: FileInput, named name: String) throws(FileFault) {
-    let earlier = (statements: statements.count, count: count)
+    let earlierCount: Int = statements.count
     self.name = name
-    var text = try TextSource(input, encoding: options.encoding ?? "UTF-8")
+    var text = try TextSource(input, encoding: options.encoding)
     var head: [UInt8] = []
     while head.count < Self.headByteCount, let byte = try text.peek(head.count) {
       head.append(byte)
@@ -38,17 +38,7 @@ package struct StatementFiles {
     if OFXReader.recognizes(lines) {
       try OFXReader.read(&text, into: &self)
     } else if lines.first?.first == UInt8(ascii: "<") {
-      do {
-        try CamtReader.read(try TextSource(input, encoding: options.encoding), into: &self)
-      } catch let fault {
-        // An editor has saved the file in another encoding without updating the declaration.
-        guard options.encoding == nil, fault.mayHaveOtherEncoding else { throw fault }
-        statements.removeLast(statements.count - earlier.statements)
-        count = earlier.count
-        do {
-          try CamtReader.read(try TextSource(input, encoding: "windows-1252"), into: &self)
-        } catch { throw fault }
-      }
+      try CamtReader.read(text, into: &self)
     } else if BAI2Reader.recognizes(lines) {
       try BAI2Reader.read(&text, into: &self)
     } else if MT940Reader.recognizes(lines) {
@@ -56,7 +46,7 @@ package struct StatementFiles {
     } else {
       try StatementTable.read(&text, into: &self)
     }
-    if statements.count == earlier.statements { throw FileFault("the file has no statement.") }
+    if statements.count == earlierCount { throw FileFault("the file has no statement.") }
   }
 
   /// Counts one more statement, entry or batch part against ``countMax``.

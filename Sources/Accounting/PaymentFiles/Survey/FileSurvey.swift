@@ -16,8 +16,10 @@ package struct FileSurvey: Sendable {
   package var rowCount = 0
   /// The number of rows that a ``RowSelection`` excludes.
   package var leftOutCount: Int = 0
-  /// The columns with values that are neither read nor ignored.
-  package var unreadColumns: [UnreadColumn] = []
+  /// Whether a row names an IBAN with wrong check digits.
+  package var hasInvalidIBAN: Bool = false
+  /// For a pain.001, the sum of the 48-bit digests of its payments. Their order does not change it.
+  var transferDigest: UInt64 = 0
   /// The totals of the rows that can be paid, excluding repeated rows.
   package var totals: [Currency: Total] = [:]
   /// The number of rows that every node refuses.

@@ -3,28 +3,18 @@ import SegmentLog
 
 /// Finds keys that occur more than once in a file, with bounded memory.
 ///
-/// The first keys are held in memory. Others are divided by their hash into parts in a temporary
-/// file, and each part is searched at the end.
+/// The first keys are held in memory. Others are sorted, and compared at the end.
 struct Repeats {
   /// One occurrence of a key. The hashes have 64 bits and a random seed.
   struct Mention: BitwiseCopyable {
-    var minorUnits: Int128
     var key: Int
     /// The hash of the contents, which must be equal for equal keys.
     var content: Int
     var line: Int
     /// The position of its row in the file.
     var row: Int = 0
-    var currency: Currency
-    fileprivate var textByteCount: Int32 = 0
-
-    init(key: Int, content: Int, line: Int, _ minorUnits: Int128 = 0, _ currency: Currency = .usd) {
-      self.key = key
-      self.content = content
-      self.line = line
-      self.minorUnits = minorUnits
-      self.currency = currency
-    }
+    var minorUnits: Int128 = 0
+    var currency: Currency = .usd
   }
 
   /// A mention whose key has occurred before.
@@ -36,22 +26,15 @@ struct Repeats {
   }
 
   private typealias Firsts = [Int: (content: Int, line: Int)]
-  private static let partCount = 256
-  private static let pieceByteCount = 8 << 10
 
   private let heldCountMax: Int
-  /// Creates the temporary file, or nil if keys beyond those in memory are forgotten.
-  private let scratch: (() -> (any LogFile)?)?
-  private lazy var file = scratch?()
-  private var fileByteCount = 0
   private var held: Firsts = [:]
-  /// For each partition: its ranges in the temporary file, and the bytes that are not written yet.
-  private var partitions = [(pieces: [Range<Int>], rest: [UInt8])](
-    repeating: ([], []), count: partCount)
+  /// The keys beyond those in memory, or nil if they are forgotten.
+  private var others: SortedRecords?
 
   init(heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.heldCountMax = heldCountMax
-    self.scratch = scratch
+    others = scratch.map { SortedRecords(heldCountMax: heldCountMax, scratch: $0) }
   }
 
   /// Records a key, and returns a repeat if the earlier occurrence is in memory. ``finish(_:)``
@@ -60,20 +43,13 @@ struct Repeats {
     guard held.count >= heldCountMax, held[mention.key] == nil else {
       return Self.note(mention, text: text, in: &held)
     }
-    guard scratch != nil else { return nil }
-    let part = mention.key & (Self.partCount - 1)
-    var mention = mention
-    mention.textByteCount = Int32(text.count)
-    withUnsafeBytes(of: mention) { partitions[part].rest += $0 }
-    partitions[part].rest += text
-    guard partitions[part].rest.count >= Self.pieceByteCount, let file else { return nil }
-    let piece = partitions[part].rest
-    do { try file.write(piece.span.bytes, at: UInt64(fileByteCount)) } catch {
-      throw Self.fault(error)
-    }
-    partitions[part].pieces.append(fileByteCount..<fileByteCount + piece.count)
-    partitions[part].rest = []
-    fileByteCount += piece.count
+    var record: [UInt8] = []
+    record.reserveCapacity(12 + MemoryLayout<Mention>.size + text.count)
+    withUnsafeBytes(of: mention.key) { record += $0 }
+    record.append(number: mention.line)
+    withUnsafeBytes(of: mention) { record += $0 }
+    record += text
+    try others?.add(record)
     return nil
   }
 
@@ -89,30 +65,13 @@ struct Repeats {
   /// Reports the repetitions among the keys that were not held in memory, and forgets all.
   mutating func finish(_ report: (Repeat) throws(FileFault) -> Void) throws(FileFault) {
     held = [:]
-    while let part = partitions.popLast() {
-      var firsts: Firsts = [:]
-      for range in part.pieces + [0..<0] {
-        var bytes = part.rest
-        do throws(FileError) {
-          if !range.isEmpty, let file {
-            bytes = try file.read(at: UInt64(range.lowerBound), count: range.count)
-          }
-        } catch { throw Self.fault(error) }
-        var offset = 0
-        while offset < bytes.count {
-          let mention = bytes.span.bytes.unsafeLoadUnaligned(
-            fromByteOffset: offset, as: Mention.self)
-          let start = offset + MemoryLayout<Mention>.size
-          offset = start + Int(mention.textByteCount)
-          let found = Self.note(mention, text: Array(bytes[start..<offset]), in: &firsts)
-          if let found { try report(found) }
-        }
-      }
+    var merger: SortedRecords.Merger? = try others?.merger()
+    others = nil
+    while let record = try merger?.next() {
+      let mention = record.span.bytes.unsafeLoadUnaligned(fromByteOffset: 12, as: Mention.self)
+      if held[mention.key] == nil { held.removeAll(keepingCapacity: true) }
+      let text: [UInt8] = Array(record.dropFirst(12 + MemoryLayout<Mention>.size))
+      if let found = Self.note(mention, text: text, in: &held) { try report(found) }
     }
-    file = nil
-  }
-
-  private static func fault(_ error: FileError) -> FileFault {
-    FileFault("\(error). Set TMPDIR to a directory with free space.")
   }
 }

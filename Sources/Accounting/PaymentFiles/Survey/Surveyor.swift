@@ -1,3 +1,4 @@
+import Bytes
 import LedgerRecords
 import PlainText
 import SegmentLog
@@ -5,8 +6,7 @@ import SegmentLog
 /// Compares the rows of a file with each other, and sums them.
 struct Surveyor {
   private enum Warning: Hashable {
-    case fragileID, repeatedRow, similarName, apostrophe, defaultCurrency, checkDigits,
-      shortenedNumber, offset
+    case fragileID, repeatedRow, similarName, apostrophe, shortenedNumber, offset
   }
 
   private let options: ReadingOptions
@@ -14,15 +14,16 @@ struct Surveyor {
   private var ids: Repeats
   private var names: Repeats
   private var warningCounts: [Warning: Int] = [:]
-  /// The first line with an empty currency, the first without a currency key, and the first whose
-  /// currency differs from the default.
-  private var currencies: (empty: Int?, absent: Int?, other: (line: Int, code: String)?)
+  /// The first lines with and without a currency of their own, and the first whose currency is not
+  /// that of the options.
+  private var currencies: (own: Int?, lacking: Int?, other: (line: Int, code: String)?)
+  /// The first lines with and without a value date.
+  private var dates: (own: Int?, lacking: Int?)
   private var previous: PaymentDraft?
   private var isExported = false
   private var totalRows = TotalRows()
   /// The sums of the rows whose amounts were negative.
   private var reversedSums: [Currency: Int128] = [:]
-  private var unread = UnreadColumns()
 
   init(_ options: ReadingOptions, heldCountMax: Int, scratch: (() -> (any LogFile)?)?) {
     self.options = options
@@ -46,22 +47,20 @@ struct Surveyor {
   }
 
   /// Takes what a row shows by itself. For a journal, call it with each line.
-  mutating func take(line: ReadPayment) throws(FileFault) {
+  mutating func take(line: ReadPayment) {
     isExported = line.isExported
     if !options.isJournal || line.row.movesMoney { noteCurrency(line) }
     noteTexts(line.row)
-    try unread.take(line.row)
   }
 
   mutating func take(_ payment: ReadPayment) throws(FileFault) {
-    try take(line: payment)
+    take(line: payment)
     guard let draft = try count(payment).first, let id = payment.row.id?.bytes else { return }
-    let content: Int =
-      options.isHistory ? Self.hash(draft) ^ Self.hash(detailsOf: payment.row) : Self.hash(draft)
-    var mention = Repeats.Mention(
-      key: Self.hash(id), content: content, line: payment.line, draft.amountMinorUnits,
-      draft.currency)
-    mention.row = survey.rowCount - 1
+    if payment.transfer != nil { noteTransfer(draft) }
+    let content: Int = Self.hash(draft) ^ Self.hash(detailsOf: payment.row)
+    let mention = Repeats.Mention(
+      key: Self.hash(id), content: content, line: payment.line, row: survey.rowCount - 1,
+      minorUnits: draft.amountMinorUnits, currency: draft.currency)
     if let found = try ids.note(mention, text: id) { try take(id: found) }
   }
 
@@ -149,8 +148,23 @@ struct Surveyor {
     row.metadata.reduce(hash(row.date?.bytes ?? [])) { $0 &+ hash($1.key + [0] + $1.value) }
   }
 
+  /// HAZARD: the digest is stored with the payments. If it changed, a file that was paid in part
+  /// would be refused as another one.
+  private mutating func noteTransfer(_ draft: PaymentDraft) {
+    let amount: [UInt8] = Array("\(draft.amountMinorUnits) \(draft.currency.code)".utf8)
+    let text = Array([draft.id.bytes, draft.sender, draft.receiver, amount].joined(separator: [0]))
+    let digest: String = Digest256Hasher.digest(text.span.bytes).hexadecimal
+    let sum: UInt64 = survey.transferDigest + (UInt64(digest.prefix(12), radix: 16) ?? 0)
+    survey.transferDigest = sum % (1 << 48)
+  }
+
   private mutating func noteDate(_ row: FileRow) {
-    if row.date?.isBlank ?? true { survey.undatedCount += 1 }
+    if row.date == nil {
+      survey.undatedCount += 1
+      dates.lacking = dates.lacking ?? row.line
+    } else {
+      dates.own = dates.own ?? row.line
+    }
     switch row.dateRemark {
     case .ignoredOffset(let text):
       warn(
@@ -167,13 +181,11 @@ struct Surveyor {
   }
 
   private mutating func noteCurrency(_ payment: ReadPayment) {
-    guard let isBlank = payment.row.isCurrencyBlank else {
-      currencies.absent = currencies.absent ?? payment.line
-      return
+    guard payment.row.isCurrencyBlank == false else {
+      return currencies.lacking = currencies.lacking ?? payment.line
     }
-    if isBlank {
-      currencies.empty = currencies.empty ?? payment.line
-    } else if currencies.other == nil, payment[.currency] != options.currency ?? "USD" {
+    currencies.own = currencies.own ?? payment.line
+    if currencies.other == nil, let given = options.currency, payment[.currency] != given {
       currencies.other = (payment.line, payment[.currency])
     }
   }
@@ -219,10 +231,7 @@ struct Surveyor {
   ]
 
   private mutating func noteName(_ name: [UInt8], line: Int) throws(FileFault) {
-    if !isExported, let iban = IBAN(name), !iban.isValid, iban.hasItsLength {
-      warn(
-        .checkDigits, countMax: 20, "line \(line): the IBAN \(name.shown) has wrong check digits.")
-    }
+    if IBAN.isMistyped(name) { survey.hasInvalidIBAN = true }
     guard !options.allowsSimilarNames else { return }
     let content = Self.hash(name)
     var key = content
@@ -256,10 +265,12 @@ struct Surveyor {
     let later = found.later
     let id = found.text.shown
     guard !options.isJournal else {
-      throw FileFault(
+      var fault = FileFault(
         line: later.line,
-        "the entry \(id) already began in line \(found.firstLine). An entry's lines must be "
-          + "adjacent, and each entry needs its own id.")
+        "the entry \(id) has another date in line \(found.firstLine). All lines of an entry must "
+          + "have one date, and each entry needs its own id.")
+      fault.isEntrySplit = true
+      throw fault
     }
     guard found.isEqual else {
       throw FileFault(
@@ -277,40 +288,31 @@ struct Surveyor {
   }
 
   /// Throws if the rows so far leave the meaning of one in doubt.
-  mutating func checkPart() throws(FileFault) {
-    survey.unreadColumns = unread.all
-    for column in survey.unreadColumns {
-      try ColumnCheck(column, isHistory: options.isHistory).run()
-    }
-    if options.isJournal, let first = survey.unreadColumns.first {
-      let all: [UnreadColumn] = survey.unreadColumns
+  func checkPart() throws(FileFault) {
+    if let own = dates.own, let lacking = dates.lacking {
       throw FileFault(
-        "a journal may have no unread column, but this one has "
-          + all.map { "\($0.title) (\($0.samples))" }.joined(separator: ", ")
-          + ". To ignore them, pass \(all.map(\.ignoringOption).joined(separator: " ")). If one "
-          + "decides which lines count, select them as with \(first.selectingOption).")
+        line: lacking,
+        "the row has no date, and line \(own) has one. Fill it in, remove a total, or pass "
+          + "--date DAY for rows without one.")
     }
-    try checkCurrencies()
-  }
-
-  private mutating func checkCurrencies() throws(FileFault) {
-    guard let (line, code) = currencies.other else { return }
-    if let given = options.currency {
-      guard currencies.empty == nil, currencies.absent == nil else { return }
+    guard let lacking = currencies.lacking else {
+      guard let (line, code) = currencies.other, let given = options.currency else { return }
       throw FileFault(
         line: line,
         "the currency is '\(code)', and --currency says \(given). Omit --currency: every "
           + "payment has its own.")
     }
-    if let empty = currencies.empty {
+    guard options.currency == nil else { return }
+    if let own = currencies.own {
       throw FileFault(
-        line: empty,
-        "the currency is empty, and line \(line) has '\(code)'. Fill it in, or pass "
+        line: lacking,
+        "the currency is empty, and line \(own) has one. Fill it in, remove a total, or pass "
           + "--currency for rows without one.")
     }
-    guard let absent = currencies.absent else { return }
-    warn(
-      .defaultCurrency, "line \(absent) has no currency, so it is USD; line \(line) has \(code).")
+    guard options.ignoredColumns.isEmpty else {
+      throw FileFault(
+        "nothing states the currency, and an ignored column may have it. Pass --currency CODE.")
+    }
   }
 
   /// Runs the checks that need the last row of a file or pipe.
@@ -327,8 +329,8 @@ struct Surveyor {
 
   /// Ends the survey of a whole file.
   mutating func finish() throws(FileFault) {
-    try checkPart()
     try checkEnd()
+    try checkPart()
     var (ids, names) = (self.ids, self.names)
     self.ids = Repeats(heldCountMax: 0, scratch: nil)
     self.names = self.ids

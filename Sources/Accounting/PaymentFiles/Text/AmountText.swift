@@ -42,7 +42,7 @@ package struct AmountText {
       around.remove(at: sign)
     } else {
       isNegative = false
-      if around.first == UInt8(ascii: "+") { around.removeFirst() }
+      if let sign = around.firstIndex(of: UInt8(ascii: "+")) { around.remove(at: sign) }
     }
     let digits = text[first...last]
     readings = (

@@ -6,10 +6,9 @@ struct AmountUnit {
   private static let codesThatAreWords = [
     "all", "bob", "cup", "gel", "mad", "mop", "pen", "rub", "sos", "top", "try",
   ]
-  private static let scales = [
-    "cent", "cents", "pence", "thousands", "millions", "minor", "000", "000s", "sats", "satoshi",
-    "wei", "gwei",
-  ]
+  private static let minorUnits = ["cent", "cents", "pence", "minor"]
+  private static let scales =
+    minorUnits + ["thousands", "millions", "000", "000s", "sats", "satoshi", "wei", "gwei"]
   /// Words that can appear in the position of a unit without being one, such as "net".
   private static let qualifiers: Set<Substring> = Set(
     """
@@ -113,15 +112,20 @@ struct AmountUnit {
 
   static func isScale(_ symbol: String) -> Bool { scales.contains(symbol.lowercased()) }
 
+  static func isMinorUnit(_ symbol: String) -> Bool { minorUnits.contains(symbol.lowercased()) }
+
   /// Throws unless a ``symbol`` fits a currency.
-  static func require(_ symbol: String, of code: String) throws(FileFault) {
+  static func require(_ symbol: String, of code: String, mayBeMinor: Bool = false) throws(FileFault)
+  {
     guard !CurrencySymbols.isSymbol(symbol, of: code),
       symbol.lowercased() != "minor" || AmountText.decimals(of: code) > 0
     else { return }
     let cure =
-      scales.contains(symbol.lowercased())
-      ? "Write the amounts in \(code), and rename the column."
-      : "Name the currency with --currency, or rename the column."
+      mayBeMinor && isMinorUnit(symbol)
+      ? "Pass --minor-units."
+      : scales.contains(symbol.lowercased())
+        ? "Write the amounts in \(code), and rename the column."
+        : "Name the currency with --currency, or rename the column."
     throw FileFault(
       "the title of the amount column has '\(symbol)', which is not its currency, \(code). "
         + "\(cure)")

@@ -1,15 +1,12 @@
 import Glibc
 
 /// Converts text to UTF-8 with iconv(3), piece by piece.
-///
-/// What is not valid in the encoding becomes the byte 0xFF, which is not UTF-8. So the reader of
-/// the text finds the fault, and knows its line.
 final class Converter {
   private let descriptor: iconv_t
   /// The beginning of a character that the last piece did not end.
   private var incompleteCharacter: [UInt8] = []
-  /// The number of bytes to skip after an invalid character.
-  private let unitByteCount: Int
+  /// Whether the conversion has stopped at bytes that are invalid in the encoding.
+  private(set) var hasFailed: Bool = false
 
   /// Returns nil if the encoding is not known.
   init?(from encoding: String) {
@@ -20,7 +17,6 @@ final class Converter {
     let simple = encoding.filter { $0 != "-" && $0 != "_" }
     guard let found = Self.descriptor(encoding) ?? Self.descriptor(simple) else { return nil }
     descriptor = found
-    unitByteCount = encoding.uppercased().hasPrefix("UTF-16") ? 2 : 1
   }
 
   private static func descriptor(_ name: String) -> iconv_t? {
@@ -30,12 +26,10 @@ final class Converter {
 
   deinit { iconv_close(descriptor) }
 
-  /// Converts the next piece. An empty one is the end.
+  /// Converts the next piece up to its first invalid character. An empty piece is the end.
   func convert(_ piece: [UInt8]) -> [UInt8] {
-    guard !piece.isEmpty else {
-      defer { incompleteCharacter = [] }
-      return incompleteCharacter.isEmpty ? [] : [0xff]
-    }
+    if piece.isEmpty, !incompleteCharacter.isEmpty { hasFailed = true }
+    guard !piece.isEmpty, !hasFailed else { return [] }
     var input = incompleteCharacter + piece
     var output = [UInt8](repeating: 0, count: 4 * input.count + 16)
     var inputLeft = input.count
@@ -44,14 +38,7 @@ final class Converter {
       output.withUnsafeMutableBytes { output in
         var from = input.baseAddress?.assumingMemoryBound(to: CChar.self)
         var to = output.baseAddress?.assumingMemoryBound(to: CChar.self)
-        while inputLeft > 0, iconv(descriptor, &from, &inputLeft, &to, &outputLeft) == -1,
-          errno != EINVAL, outputLeft > 0
-        {
-          let skipped = min(unitByteCount, inputLeft)
-          to?.pointee = CChar(bitPattern: 0xff)
-          (from, to) = (from?.advanced(by: skipped), to?.advanced(by: 1))
-          (inputLeft, outputLeft) = (inputLeft - skipped, outputLeft - 1)
-        }
+        hasFailed = iconv(descriptor, &from, &inputLeft, &to, &outputLeft) == -1 && errno != EINVAL
       }
     }
     incompleteCharacter = Array(input.suffix(inputLeft))

@@ -1,24 +1,8 @@
 /// What spreadsheets do to ids that look like numbers or dates. A payment whose id has changed is
 /// made again.
 package enum SpreadsheetIDs {
-  /// The names of the months in English, German, French, Spanish, Italian, Portuguese and Dutch, in
-  /// ASCII as ids are.
-  private static let monthNames = """
-    january february march april may june july august september october november december januar \
-    februar maerz mrz mai juni juli oktober dezember janvier fevrier mars avril juin juillet aout \
-    septembre octobre novembre decembre enero febrero marzo abril mayo junio julio agosto \
-    septiembre octubre noviembre diciembre gennaio febbraio aprile maggio giugno luglio settembre \
-    ottobre dicembre janeiro fevereiro marco maio junho julho setembro outubro novembro dezembro \
-    januari februari maart mrt mei augustus
-    """.split(separator: " ").map { Array($0.utf8) }
-
-  private static let monthWords = Set(
-    monthNames.flatMap { [$0, Array($0.prefix(3)), Array($0.prefix(4))] })
-
-  /// Returns whether a text is a month's name, or its first three or four letters.
   private static func isMonth(_ word: ArraySlice<UInt8>) -> Bool {
-    guard (3...10).contains(word.count) else { return false }
-    return monthWords.contains(word.map { $0 | 0x20 })
+    (3...10).contains(word.count) && MonthNames.isBeginning(Array(word).text.lowercased())
   }
 
   private static func isNumber(_ word: ArraySlice<UInt8>, _ counts: ClosedRange<Int>) -> Bool {
@@ -43,11 +27,19 @@ package enum SpreadsheetIDs {
       && (hasDecimals || (mantissa.isEmpty && isSigned))
   }
 
+  /// Returns whether a text is a whole number that was saved with decimals: `101.0`.
+  static func isDecimal(_ text: [UInt8]) -> Bool {
+    let rest = text.drop(while: \.isDigit)
+    return rest.count < text.count && (2...3).contains(rest.count)
+      && [0x2c, 0x2e].contains(rest.first) && rest.dropFirst().allSatisfy { $0 == 0x30 }
+  }
+
   /// Describes how a spreadsheet has apparently converted an id, or returns nil if the id looks
   /// intact.
   static func damage(of id: [UInt8]) -> String? {
     guard id.first?.isDigit == true else { return nil }
     if isScientific(id) { return "a number in scientific notation" }
+    if isDecimal(id) { return "a decimal number" }
     let parts = parts(id)
     guard (2...3).contains(parts.count), isNumber(parts[0], 1...2) else { return nil }
     let hasYear = parts.count == 3 && isNumber(parts[2], 2...4) && parts[2].count != 3

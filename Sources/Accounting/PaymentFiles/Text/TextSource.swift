@@ -1,5 +1,3 @@
-import PlainText
-
 /// The text of a file as UTF-8, by byte or by line. A line ends with LF, CR LF, CR CR LF or CR.
 struct TextSource {
   /// The maximum number of bytes in a row, so that a missing quote does not make the rest of the
@@ -7,21 +5,17 @@ struct TextSource {
   static let rowByteCountMax = 64 << 10
 
   private let input: FileInput
-  private var converter: Converter?
+  private let converter: Converter
   private var buffer: [UInt8] = []
   private var position = 0
   private var isAtEnd = false
-  /// Whether an option named the encoding, and all bytes so far were ASCII.
-  private var isUnconfirmed = false
-  /// Whether the file itself declared the encoding. An editor keeps that declaration even when it
-  /// saves as UTF-8.
-  private var isDeclared = false
+  private let isOwn: Bool
   /// Whether the last returned line had a line ending.
   private(set) var wasLineEnded = true
   /// The number of bytes that were read from the input.
   private(set) var byteCount = 0
   /// The name of the encoding.
-  private(set) var encoding = SavedText.Encoding.utf8.rawValue
+  let encoding: String
   /// The line of the next byte, from 1.
   private(set) var line = 1
 
@@ -31,91 +25,82 @@ struct TextSource {
     ([0x1f, 0x8b], "compressed with gzip"),
   ]
 
-  /// Begins at the first byte. A byte order mark decides the encoding, whatever is `named`.
-  init(_ input: FileInput, encoding named: String?) throws(FileFault) {
-    self.input = input
+  private static let marks: [(bytes: [UInt8], encoding: String)] = [
+    ([0xef, 0xbb, 0xbf], "UTF-8"), ([0xff, 0xfe, 0, 0], "UTF-32LE"),
+    ([0, 0, 0xfe, 0xff], "UTF-32BE"), ([0xff, 0xfe], "UTF-16LE"), ([0xfe, 0xff], "UTF-16BE"),
+  ]
+
+  /// Begins at the first byte. The encoding is that of the byte order mark, or else the `named`
+  /// one, or else that of the declaration, or else UTF-8. No option names that of a file which
+  /// `isOwn`, such as one of rules.
+  init(_ input: FileInput, encoding named: String? = nil, isOwn: Bool = false) throws(FileFault) {
     var start: [UInt8] = []
-    while start.count < 4, !isAtEnd { start += try read() }
+    while !isAtEnd, start.count < 4 || start.count < 1024 && Self.mayBeInDeclaration(start) {
+      let piece: [UInt8] = try input.read(start.count)
+      start += piece
+      isAtEnd = piece.isEmpty
+    }
     if let other = Self.otherFiles.first(where: { start.starts(with: $0.start) }) {
       throw FileFault("the file is \(other.kind), not text: unpack it, or save it as CSV.")
     }
-    let found = SavedText.encoding(of: start)
-    if start.starts(with: [0xff, 0xfe, 0, 0]) || start.starts(with: [0, 0, 0xfe, 0xff]) {
-      encoding = "UTF-32"
-    } else if found.markByteCount > 0 || found.encoding != .utf8 {
-      encoding = found.encoding.rawValue
-      start.removeFirst(found.markByteCount)
-    } else if let named, !["UTF-8", "UTF8"].contains(named.uppercased()) {
-      encoding = named
-      isUnconfirmed = true
-    } else if named == nil, let declared = try declaredEncoding(&start) {
-      encoding = declared
-      isUnconfirmed = true
-      isDeclared = true
+    let mark: (bytes: [UInt8], encoding: String)? = Self.marks.first {
+      start.starts(with: $0.bytes)
     }
-    if encoding != SavedText.Encoding.utf8.rawValue {
-      converter = Converter(from: encoding)
-      guard converter != nil else {
-        throw FileFault("the encoding '\(encoding)' is not known here; 'iconv -l' lists them.")
-      }
+    encoding = mark?.encoding ?? named ?? Self.declaredEncoding(in: start) ?? "UTF-8"
+    guard let converter = Converter(from: encoding) else {
+      throw FileFault(
+        "the encoding '\(encoding)' is not known here. Pass an --encoding that 'iconv -l' lists.")
     }
-    if !start.isEmpty { try append(start) }
-    if isAtEnd { try append([]) }
+    self.input = input
+    self.isOwn = isOwn
+    self.converter = converter
+    byteCount = start.count
+    buffer = converter.convert(Array(start.dropFirst(mark?.bytes.count ?? 0)))
+    if isAtEnd { _ = converter.convert([]) }
+    // Text has no zero bytes, but UTF-16 without a byte order mark does, and is valid UTF-8.
+    if buffer.prefix(4).contains(0) { throw invalid(line: 1) }
   }
 
-  /// Returns the encoding in a declaration of XML, unless it is one of Unicode. Reads as much as
-  /// that takes.
-  private mutating func declaredEncoding(_ start: inout [UInt8]) throws(FileFault) -> String? {
-    func isOpen(_ text: ArraySlice<UInt8>) -> Bool {
-      text.first ?? 0x3c == 0x3c && !text.contains(0x3e)
-    }
-    while !isAtEnd, start.count < 1024, isOpen(start.drop(while: \.isBlank)) { start += try read() }
-    let form = #/\s*<\?xml[^>]*\sencoding\s*=\s*["']([A-Za-z][\w.-]*)["']/#
-    guard start.first(where: { !$0.isBlank }) == 0x3c,
-      let name = Array(start.prefix(1024)).text.prefixMatch(of: form)?.1
-    else { return nil }
+  private static func mayBeInDeclaration(_ start: [UInt8]) -> Bool {
+    let text: ArraySlice<UInt8> = start.drop(while: \.isBlank)
+    return (text.first ?? 0x3c == 0x3c || text.starts(with: "OFXH".utf8)) && !text.contains(0x3e)
+  }
+
+  /// Returns the encoding that an XML declaration or an OFX header names, unless it is Unicode.
+  private static func declaredEncoding(in start: [UInt8]) -> String? {
+    guard [0x3c, 0x4f].contains(start.first { !$0.isBlank }) else { return nil }
+    let text: String = Array(start.prefix(1024)).text
+    let xml = #/\s*<\?xml[^>]*\sencoding\s*=\s*["']([A-Za-z][\w.-]*)["']/#
+    let ofx = #/\s*OFXHEADER[^<]*?ENCODING: *USASCII\s*CHARSET: *([A-Z0-9-]*[0-9])/#
+    guard let name = (text.prefixMatch(of: xml) ?? text.prefixMatch(of: ofx))?.1 else { return nil }
+    guard name.first?.isLetter == true else { return (Int(name) == nil ? "ISO-" : "CP") + name }
     return name.uppercased().hasPrefix("UTF") ? nil : String(name)
   }
 
-  private mutating func read() throws(FileFault) -> [UInt8] {
-    let piece = try input.read(byteCount)
-    byteCount += piece.count
-    isAtEnd = piece.isEmpty
-    return piece
-  }
-
-  private mutating func append(_ given: [UInt8]) throws(FileFault) {
-    var piece = given
-    if isUnconfirmed, let first = piece.firstIndex(where: { $0 >= 0x80 }) {
-      isUnconfirmed = false
-      // The piece may end inside a character.
-      while isDeclared, !isAtEnd, piece.count < Self.rowByteCountMax, piece.last ?? 0 >= 0x80 {
-        piece += try read()
-      }
-      let end = (piece.lastIndex { $0 < 0x80 } ?? 0) + 1
-      if first < end, String(validating: piece[first..<end], as: UTF8.self) != nil {
-        guard isDeclared else {
-          throw FileFault(
-            "the file is UTF-8. Read as \(encoding), its account names would change: omit "
-              + "--encoding.")
-        }
-        encoding = SavedText.Encoding.utf8.rawValue
-        converter = nil
-      }
-    }
-    buffer.removeFirst(position)
-    position = 0
-    buffer += converter?.convert(piece) ?? piece
+  private func invalid(line: Int) -> FileFault {
+    let example: String = encoding == "UTF-8" ? "windows-1252" : "UTF-8"
+    let advice: String =
+      isOwn
+      ? "as --encoding does not apply to it" : "or pass another --encoding, such as \(example)"
+    return FileFault(line: line, "it is not \(encoding). Save the file as UTF-8, \(advice).")
   }
 
   /// Returns a byte that is not removed: the next one, or a later one. Nil at the end.
   mutating func peek(_ ahead: Int = 0) throws(FileFault) -> UInt8? {
     while position + ahead >= buffer.count {
+      guard !converter.hasFailed else { throw invalid(line: line + bufferedLineCount) }
       guard !isAtEnd else { return nil }
-      try append(try read())
+      let piece: [UInt8] = try input.read(byteCount)
+      byteCount += piece.count
+      isAtEnd = piece.isEmpty
+      buffer.removeFirst(position)
+      position = 0
+      buffer += converter.convert(piece)
     }
     return buffer[position + ahead]
   }
+
+  private var bufferedLineCount: Int { buffer[position...].count { $0 == 0x0a } }
 
   /// Removes and returns the next byte; LF for any end of a line. Nil at the end.
   mutating func next() throws(FileFault) -> UInt8? {
@@ -131,10 +116,10 @@ struct TextSource {
     return 0x0a
   }
 
-  /// Removes and returns the next bytes as they are, or none at the end. ``line`` does not count
-  /// them.
+  /// Removes and returns the next bytes as they are, or none at the end.
   mutating func nextPiece() throws(FileFault) -> [UInt8] {
     _ = try peek()
+    line += bufferedLineCount
     defer { position = buffer.count }
     return Array(buffer[position...])
   }
@@ -157,6 +142,13 @@ struct TextSource {
     return text.starts(with: [0xef, 0xbb, 0xbf]) ? Array(text.dropFirst(3)) : text
   }
 
+  /// Puts back a line of CSV, so that it is read again.
+  mutating func putBack(_ last: HeaderLine) {
+    buffer.replaceSubrange(..<position, with: last.text + (wasLineEnded ? [0x0a] : []))
+    position = 0
+    line = last.line
+  }
+
   /// Returns the first bytes that are not white space. Nothing is removed.
   mutating func firstSigns(_ count: Int) throws(FileFault) -> [UInt8] {
     var signs: [UInt8] = []
@@ -165,14 +157,6 @@ struct TextSource {
       if !byte.isBlank { signs.append(byte) }
     }
     return signs
-  }
-
-  /// Returns the error for a line that is invalid in the file's encoding.
-  func invalid(line: Int) -> FileFault {
-    FileFault(
-      line: line,
-      "it is not \(encoding). Save the file as UTF-8, or name its encoding: Excel in Western Europe"
-        + " and America writes --encoding windows-1252.")
   }
 }
 

@@ -1,4 +1,4 @@
-import HostLibraries
+import CExpat
 
 /// Reads XML in pieces, with Expat. A document type is refused, and with it all entities.
 package final class XMLReader {
@@ -10,22 +10,7 @@ package final class XMLReader {
     case end
   }
 
-  private typealias Parser = OpaquePointer
-  private typealias Text = UnsafePointer<CChar>
-  private typealias Start = @convention(c) (UnsafeRawPointer, Text, UnsafePointer<Text?>) -> Void
-  private typealias End = @convention(c) (UnsafeRawPointer, Text) -> Void
-  private typealias Characters =
-    @convention(c) (UnsafeRawPointer, UnsafePointer<UInt8>, Int32) -> Void
-  private typealias DocumentType =
-    @convention(c) (UnsafeRawPointer, Text?, Text?, Text?, Int32) -> Void
-
-  private let parser: Parser
-  private let parse: @convention(c) (Parser, UnsafePointer<UInt8>?, Int32, Int32) -> Int32
-  private let stop: @convention(c) (Parser, UInt8) -> Int32
-  private let currentLine: @convention(c) (Parser) -> UInt
-  private let errorCode: @convention(c) (Parser) -> Int32
-  private let errorText: @convention(c) (Int32) -> Text?
-  private let free: @convention(c) (Parser) -> Void
+  private let parser: XML_Parser
   private var events: [(line: Int, event: Event)] = []
   private var hasDocumentType = false
   /// The number of bytes since the last event. Expat buffers them, and older versions parse them
@@ -36,53 +21,39 @@ package final class XMLReader {
   private var lastNamespace: (bytes: [UInt8], text: String) = ([], "")
 
   /// The text must be UTF-8, whatever it declares.
-  package init() throws(FileFault) {
-    guard let expat = SharedLibrary("libexpat.so.1"),
-      let create: @convention(c) (Text?, CChar) -> Parser? = expat["XML_ParserCreateNS"],
-      let setData: @convention(c) (Parser, UnsafeRawPointer) -> Void = expat["XML_SetUserData"],
-      let onElement: @convention(c) (Parser, Start, End) -> Void = expat["XML_SetElementHandler"],
-      let onText: @convention(c) (Parser, Characters) -> Void = expat[
-        "XML_SetCharacterDataHandler"],
-      let onType: @convention(c) (Parser, DocumentType) -> Void = expat[
-        "XML_SetStartDoctypeDeclHandler"],
-      let parse: @convention(c) (Parser, UnsafePointer<UInt8>?, Int32, Int32) -> Int32 = expat[
-        "XML_Parse"],
-      let stop: @convention(c) (Parser, UInt8) -> Int32 = expat["XML_StopParser"],
-      let currentLine: @convention(c) (Parser) -> UInt = expat["XML_GetCurrentLineNumber"],
-      let errorCode: @convention(c) (Parser) -> Int32 = expat["XML_GetErrorCode"],
-      let errorText: @convention(c) (Int32) -> Text? = expat["XML_ErrorString"],
-      let free: @convention(c) (Parser) -> Void = expat["XML_ParserFree"],
-      let parser = create("UTF-8", 0x0a)
-    else { throw FileFault("the file is XML, which needs the library Expat: install libexpat1.") }
-    self.parser = parser
-    self.parse = parse
-    self.stop = stop
-    self.free = free
-    self.currentLine = currentLine
-    self.errorCode = errorCode
-    self.errorText = errorText
-    setData(parser, Unmanaged.passUnretained(self).toOpaque())
-    onElement(
-      parser, { XMLReader.at($0).start($1, $2) }, { data, _ in XMLReader.at(data).add(.end) })
-    onText(parser) {
-      XMLReader.at($0).add(.text(Array(UnsafeBufferPointer(start: $1, count: Int($2)))))
+  package init() {
+    guard let parser = XML_ParserCreateNS("UTF-8", 0x0a) else {
+      preconditionFailure("there is memory for a parser")
     }
-    onType(parser) { data, _, _, _, _ in
+    self.parser = parser
+    XML_SetUserData(parser, Unmanaged.passUnretained(self).toOpaque())
+    XML_SetStartElementHandler(parser) { data, name, attributes in
+      guard let name, let attributes else { preconditionFailure("a tag has a name and a list") }
+      XMLReader.at(data).start(name, attributes)
+    }
+    XML_SetEndElementHandler(parser) { data, _ in XMLReader.at(data).add(.end) }
+    XML_SetCharacterDataHandler(parser) { data, text, count in
+      XMLReader.at(data).add(.text(Array(UnsafeRawBufferPointer(start: text, count: Int(count)))))
+    }
+    XML_SetStartDoctypeDeclHandler(parser) { data, _, _, _, _ in
       let reader = XMLReader.at(data)
       reader.hasDocumentType = true
-      _ = reader.stop(reader.parser, 0)
+      XML_StopParser(reader.parser, 0)
     }
   }
 
-  deinit { free(parser) }
+  deinit { XML_ParserFree(parser) }
 
-  private static func at(_ data: UnsafeRawPointer) -> XMLReader {
-    Unmanaged.fromOpaque(data).takeUnretainedValue()
+  private static func at(_ data: UnsafeMutableRawPointer?) -> XMLReader {
+    guard let data else { preconditionFailure("the parser's user data is set") }
+    return Unmanaged.fromOpaque(data).takeUnretainedValue()
   }
 
-  private func add(_ event: Event) { events.append((Int(currentLine(parser)), event)) }
+  private var line: Int { Int(XML_GetCurrentLineNumber(parser)) }
 
-  private func start(_ name: Text, _ list: UnsafePointer<Text?>) {
+  private func add(_ event: Event) { events.append((line, event)) }
+
+  private func start(_ name: UnsafePointer<CChar>, _ list: UnsafePointer<UnsafePointer<CChar>?>) {
     var count = 0
     var start = 0
     while name[count] != 0 {
@@ -101,17 +72,17 @@ package final class XMLReader {
 
   /// Parses the next chunk, and returns the events that it completes. An empty chunk marks the end.
   package func read(_ piece: [UInt8]) throws(FileFault) -> [(line: Int, event: Event)] {
-    let isValid = parse(parser, piece, Int32(piece.count), piece.isEmpty ? 1 : 0) == 1
-    let line = Int(currentLine(parser))
+    let status: XML_Status = piece.withUnsafeBytes {
+      let text: UnsafeBufferPointer<CChar> = $0.assumingMemoryBound(to: CChar.self)
+      return XML_Parse(parser, text.baseAddress, Int32(text.count), text.isEmpty ? 1 : 0)
+    }
     guard !hasDocumentType else {
       throw FileFault(line: line, "XML or HTML with a DOCTYPE is not read: ISO 20022 has none.")
     }
-    guard isValid else {
-      let reason = errorText(errorCode(parser)).map { String(cString: $0) } ?? "unknown error"
-      var fault = FileFault(line: line, "the XML is malformed or truncated: \(reason).")
-      // XML_ERROR_INVALID_TOKEN.
-      fault.mayHaveOtherEncoding = errorCode(parser) == 4
-      throw fault
+    guard status == XML_STATUS_OK else {
+      let code: XML_Error = XML_GetErrorCode(parser)
+      let reason: String = XML_ErrorString(code).map { String(cString: $0) } ?? "unknown error"
+      throw FileFault(line: line, "the XML is malformed or truncated: \(reason).")
     }
     silentByteCount = events.isEmpty ? silentByteCount + piece.count : 0
     guard silentByteCount <= 1 << 20 else {

@@ -17,10 +17,7 @@ struct BankItem {
   let amount: Int128
   /// The entry's name in reports and in decided matches. It begins with ``Day/digits``.
   let id: String
-  /// The day of other entries that this one may duplicate.
-  let mayRepeat: Day?
-  /// Whether its statement has an opening balance.
-  let hasOpening: Bool
+  let proof: EntryProof
 
   var date: Day { entry.date }
 }
@@ -87,6 +84,11 @@ package struct BankAccount {
     return chosen
   }
 
+  /// Returns whether statements belong to more than one account.
+  package static func areSeveral(in statements: [ReadStatement]) -> Bool {
+    Set(statements.compactMap(\.account).map(MatchText.plain)).count > 1
+  }
+
   /// Combines the statements. `from` and `through` override their period, and `otherCount` is the
   /// number of entries of other accounts and currencies in the same files.
   package init(
@@ -142,8 +144,8 @@ package struct BankAccount {
       let suffix = repeats[id].map { $0 > 1 ? "-\($0)" : "" } ?? ""
       items.append(
         BankItem(
-          entry: entry, amount: amount, id: id + suffix, mayRepeat: series.doubts[place],
-          hasOpening: !series.withoutOpening.contains(place)))
+          entry: entry, amount: amount, id: id + suffix,
+          proof: series.proofs[place]))
     }
     notes += omitted.notes
   }

@@ -13,8 +13,8 @@ struct KnownEntries {
     case part(of: Int)
     /// The entry is a batch whose parts are known.
     case batch
-    /// The entry may or may not duplicate the known entries of this day.
-    case doubtful(Day)
+    /// The entry may or may not duplicate the known entries at these indexes.
+    case doubtful([Int])
 
     var isKnown: Bool { if case .doubtful = self { false } else { self != .new } }
   }
@@ -99,7 +99,7 @@ struct KnownEntries {
     let near: [Dated] = unpairedEntries(near: open, used, countMax: 1000 + 2 * booked.count)
     pairs += DatedAmounts.pairs(open, near, within: Self.reach.any, sumsWithin: Self.reach.any)
       .compactMap { classify(Pair(own: $0.left, known: $0.right), booked, statement) }
-    return decided(pairs, booked, near, statement, shared: shared?.units)
+    return decided(pairs, booked, statement, shared: shared?.units)
   }
 
   /// Entries of the further statement, and known ones with the same sum.
@@ -144,7 +144,7 @@ struct KnownEntries {
   }
 
   private func decided(
-    _ pairs: [Pair], _ booked: [BankEntry], _ near: [Dated], _ statement: ReadStatement,
+    _ pairs: [Pair], _ booked: [BankEntry], _ statement: ReadStatement,
     shared: Int128?
   ) -> [Finding] {
     // Downloads that agree on several days overlap, and do not just meet.
@@ -156,39 +156,21 @@ struct KnownEntries {
     }
     var sure = pairs.filter(isSure)
     var unsure = pairs.filter { !isSure($0) }
-    var isConfirmed: Bool = false
     if let shared {
       let rest: Int128 = sure.reduce(shared) { $0 - $1.sum }
       if let chosen = unsure.map(\.sum).onlySubset(adding: rest) {
-        (sure, unsure, isConfirmed) = (sure + chosen.map { unsure[$0] }, [], true)
+        sure += chosen.map { unsure[$0] }
+        unsure = []
       } else if shared == 0, !isOverlap {
         // This statement starts where the others end, so equal entries are not duplicates.
         sure = []
         unsure = []
-        isConfirmed = true
       }
     }
     var found: [Finding] = booked.map { _ in .new }
     for pair in sure { for own in pair.own { found[own.place] = pair.finding } }
-    for pair in unsure { for own in pair.own { found[own.place] = .doubtful(pair.known[0].day) } }
-    guard !isConfirmed else { return found }
-    // If each has entries of a day that the other lacks, one may be a batch with the other's in it.
-    let paired: Set<Int> = Set(sure.flatMap(\.known).map(\.place))
-    let rest: [Dated] = near.filter { !paired.contains($0.place) }
-    let lacking = DatedAmounts(
-      rest.filter { all[$0.place].format != .notification || statement.format != .notification })
-    // A batch may also have moved, while only some of its parts are shown.
-    let batches = DatedAmounts(rest.filter { all[$0.place].entry.isBatch })
-    let partial = DatedAmounts(rest.filter { !all[$0.place].isOfWholeDay })
-    for (place, entry) in booked.enumerated() where found[place] == .new && !rest.isEmpty {
-      let one = entry.dated(place)
-      let reach = Self.reach.any
-      var other: Dated? = lacking.beside(one, within: 0)
-      if !statement.hasWholeDay(one.day) {
-        other = other ?? batches.larger(than: one, within: reach)
-      }
-      if let part = partial.beside(one, within: reach), entry.isBatch { other = other ?? part }
-      if let other { found[place] = .doubtful(other.day) }
+    for pair in unsure {
+      for own in pair.own { found[own.place] = .doubtful(pair.known.map(\.place)) }
     }
     return found
   }

@@ -20,10 +20,8 @@ package struct StatementSeries {
   package private(set) var problems: [String] = []
   package private(set) var notes: [String] = []
 
-  /// Maps an index in ``entries`` to the day of other entries that it may duplicate.
-  private(set) var doubts: [Int: Day] = [:]
-  /// The indexes in ``entries`` of those whose statement has no opening balance.
-  private(set) var withoutOpening: Set<Int> = []
+  /// For each of the ``entries``, what its statement shows of it.
+  private(set) var proofs: [EntryProof] = []
   /// Whether a statement contradicts itself.
   private(set) var isContradictory: Bool = false
   /// Whether the balances of statements that overlap or meet contradict each other.
@@ -162,17 +160,27 @@ package struct StatementSeries {
       seenEntries?.findings(for: booked, in: statement, shared: sharedSum(with: statement))
       ?? booked.map { _ in .new }
     let start = entries.count
+    let addsUp: Bool? = statement.addsUp
     var lacking = [BankEntry]()
     var parts = [Int: [BankDetails]]()
     for (entry, finding) in zip(booked, findings) {
-      if case .twin(let twin) = finding { parts[twin] = entry.parts }
+      if case .twin(let twin) = finding {
+        parts[twin] = entry.parts
+        if proofs[twin].gap != nil, entries[twin].date == entry.date,
+          EntryProof(entry, of: statement, addsUp: addsUp).gap == nil
+        {
+          proofs[twin].gap = nil
+        }
+      }
       if case .part(let batch) = finding { parts[batch, default: []].append(entry.asPart) }
       guard !finding.isKnown else { continue }
       if statement.isInterim, completeDays.contains(entry.date) {
         lacking.append(entry)
       } else {
-        if case .doubtful(let day) = finding { doubts[entries.count] = day }
-        if statement.opening == nil { withoutOpening.insert(entries.count) }
+        proofs.append(EntryProof(entry, of: statement, addsUp: addsUp))
+        if case .doubtful(let others) = finding {
+          for place in others + [entries.count] { proofs[place].mayRepeat = true }
+        }
         seenEntries?.add(entry, of: statement)
         entries.append(entry)
         (sum, lastBooked) = (sum + entry.amount, max(lastBooked, entry.date))

@@ -60,12 +60,6 @@ struct DatedAmounts {
       .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all.last }.first { _ in true }
   }
 
-  func larger(than one: Dated, within reach: Int) -> Dated? {
-    days(around: one.day, reach).lazy
-      .compactMap { sides[Side(day: $0, isDebit: one.amount < 0)]?.all.last }
-      .first { abs($0.amount) > abs(one.amount) }
-  }
-
   /// Returns unmatched amounts of one day that add up to `whole`. It tries all of that day's
   /// amounts together, and then their subsets if there are only a few.
   func parts(of whole: Dated, within reach: Int) -> [Dated]? {

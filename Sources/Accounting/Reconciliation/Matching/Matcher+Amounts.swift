@@ -172,15 +172,11 @@ extension BankEntry {
 extension BankDetails {
   var namesOnePayment: Bool { !endToEndID.isEmpty || !party.isEmpty }
 
-  fileprivate var isCalledBatch: Bool { MatchText(summary).namesBatch }
-}
-
-extension MatchText {
-  var namesBatch: Bool {
+  fileprivate var isCalledBatch: Bool {
     let words = [
       "BATCH", "BULK", "SAMM", "COLLECTIV", "VERZAMEL", "REMISE", "REMESA", "SETTLEMENT", "PAYROLL",
     ]
-    return tails.contains { tail in words.contains { tail.starts(with: $0.utf8) }
+    return MatchText(summary).tails.contains { tail in words.contains { tail.starts(with: $0.utf8) }
     }
   }
 }

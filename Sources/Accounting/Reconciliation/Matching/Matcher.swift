@@ -198,7 +198,8 @@ struct Matcher {
   var linkedBeforeOpening: [Int] {
     guard let carried, carried != 0 else { return [] }
     let first: [Int] = ledger.indices.filter { ledger[$0].date == days.lowerBound }
-    let amounts = Set(bank.filter { $0.date == days.lowerBound && $0.hasOpening }.map(\.amount))
+    let amounts = Set(
+      bank.filter { $0.date == days.lowerBound && $0.proof.hasOpening }.map(\.amount))
     // An id names one payment, so it is no second one.
     let linked: [Int] = first.filter { entry in
       amounts.contains(ledger[entry].amount)

@@ -14,8 +14,6 @@ struct ProposedEntries {
 
   /// The proposed payments that are not linked yet.
   private(set) var payments: [Payment]
-  /// The proposed payments from the period's first days that the opening balance already includes.
-  private var includedInOpeningBalance: [Payment] = []
   /// The bank's entries and batch parts on the days of the payments, keyed by the stem of their
   /// proposal id.
   private var probes: [String: [Int]] = [:]
@@ -56,10 +54,8 @@ struct ProposedEntries {
 
   /// The entries up to the period's end that were proposed from an earlier statement.
   func bookedEarlier(_ matcher: Matcher) -> [Int] {
-    (includedInOpeningBalance + payments.filter { $0.day < matcher.days.lowerBound }).flatMap(
-      \.entries
-    )
-    .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
+    payments.filter { $0.day < matcher.days.lowerBound }.flatMap(\.entries)
+      .filter { matcher.ledger[$0].date <= matcher.days.upperBound }
   }
 
   /// Links the proposed payments with unmatched bank entries of the same day and amount, preferring
@@ -67,10 +63,11 @@ struct ProposedEntries {
   mutating func match(_ matcher: inout Matcher, _ bank: BankAccount) {
     let days: Set<Day> = Set(payments.lazy.filter { [probes] in probes[$0.stem] != nil }.map(\.day))
     for (comparesTexts, isPart) in [(true, false), (false, false), (false, true)] {
-      setAsideOpened(&matcher)
       var open: [[String]: [Int]] = [:]
       for (stem, all) in probes {
-        for place in all.reversed() {
+        // An entry that mentions another one of the ledger is taken last.
+        let isNaming: (Int) -> Bool = { [probes = matcher.probes] in !probes[$0].keys.isEmpty }
+        for place in (all.filter { !isNaming($0) } + all.filter(isNaming)).reversed() {
           let probe: Matcher.Probe = matcher.probes[place]
           guard !probe.isLinked, probe.isPart == isPart else { continue }
           open[[stem, comparesTexts ? probe.details.proposedReference : ""], default: []]
@@ -90,34 +87,6 @@ struct ProposedEntries {
         matcher.link([probe], payment.entries, isSure ? .proposed : .otherText)
         return true
       }
-    }
-  }
-
-  private mutating func setAsideOpened(_ matcher: inout Matcher) {
-    guard var rest = matcher.carried, rest != 0 else { return }
-    let first: [Dated] = dated { [day = matcher.days.lowerBound] in $0.day == day }
-    // If the balance is that of the day's end, it also includes the entries that were not proposed.
-    let others: Int128 = matcher.openEntries.lazy.map { [ledger = matcher.ledger] in ledger[$0] }
-      .reduce(0) { $1.date == matcher.days.lowerBound ? $0 + $1.amount : $0 }
-    for (place, one) in first.enumerated() {
-      rest += one.amount
-      guard rest == 0 || place == first.count - 1 && rest + others == 0 else { continue }
-      includedInOpeningBalance = first[...place].map { payments[$0.place] }
-      matcher.carried = 0
-      return remove(Array(first[...place]))
-    }
-    // A late booking with an old date extends the period into that of an earlier statement, whose
-    // other entries this one lacks.
-    let all: [Dated] = dated { [days = matcher.days] in days.contains($0.day) }.sorted {
-      $0.day < $1.day
-    }
-    rest = matcher.carried ?? 0
-    for (place, one) in all.enumerated() {
-      rest += one.amount
-      guard rest == 0, probes[payments[one.place].stem] == nil else { continue }
-      includedInOpeningBalance = all[...place].map { payments[$0.place] }
-      matcher.carried = 0
-      return remove(Array(all[...place]))
     }
   }
 

@@ -31,7 +31,7 @@ extension Reconciliation {
       ? ["The statements have no balances, so only their entries are compared."]
       : remainder.earlier == 0 ? [] : [earlier]
     let rules: String =
-      "While anything else is open, an entry is proposed only if it fits a rule in --rules FILE. "
+      "An entry is proposed only if it fits a rule, and its statement proves it. "
       + "Write rules only for what the ledger never books itself, such as fees and interest."
     return balances + notes + (withheld?.isEmpty == false ? [rules] : [])
   }

@@ -16,6 +16,12 @@ struct ProposalID {
     "\(Self.prefix)\(day.digits)-\("\(account)\n\(currency.code)\n\(amount)".digest.prefix(16))-"
   }
 
+  /// Returns whether an id was proposed for this account, for an amount in either direction.
+  func isOwn(_ id: String, amount: Int128) -> Bool {
+    guard let (day, own, _) = Self.parts(of: id) else { return false }
+    return own == stem(day: day, amount: amount) || own == stem(day: day, amount: -amount)
+  }
+
   /// Returns the day, the stem and the number of an id that has this form. A person may have added
   /// to it.
   static func parts(of id: String) -> (day: Day, stem: String, number: String)? {
@@ -31,19 +37,17 @@ struct ProposalID {
 
 /// Payments that would book entries which only the bank has.
 ///
-/// An entry is proposed if a rule fits it, if a person has named it, or if nothing else is open.
-/// The ledger can have the same money in too many forms to search for them.
+/// An entry is proposed only if a person has named it, or if a rule fits it and its statement
+/// proves it. The ledger can have the same money in too many forms to search for them.
 package struct Proposal {
   package struct Payment {
     fileprivate let stem: String
     fileprivate var number = 0
     fileprivate let item: BankItem
-    /// The amount and text of the bank's entry, or of one part of its batch.
-    package let amount: Int128
-    fileprivate let details: BankDetails
     /// The other account, if a rule names one.
     fileprivate let account: String?
 
+    package var amount: Int128 { item.amount }
     package var id: String { stem + String(number) }
   }
 
@@ -59,18 +63,18 @@ package struct Proposal {
     package let option: String?
   }
 
-  /// An entry that only the bank has, or one payment of its batch.
+  /// An entry that only the bank has.
   private struct Wanted {
     let dated: Dated
     let item: BankItem
-    let details: BankDetails
-    var rule: ProposalRule?
+    let rule: ProposalRule?
   }
 
   package private(set) var payments: [Payment] = []
   package private(set) var withheld: [Withheld] = []
   private let mirror: Mirror
   private let currency: Currency
+  private let stamp: ProposalStamp
   /// The ids in the ledger and in this proposal, and for each stem the last number that was tried.
   private var used: Set<String>
   private var numbers: [String: Int] = [:]
@@ -78,43 +82,66 @@ package struct Proposal {
   package init(_ result: Reconciliation, _ basis: ProposalBasis = ProposalBasis()) {
     mirror = result.mirror
     currency = result.bank.currency
+    stamp = ProposalStamp(result, sequence: basis.sequence)
     used = Set(mirror.movements.map(\.id))
     let wanted: [Wanted] = findWanted(in: result, basis).sorted { $0.dated.day < $1.dated.day }
     guard !wanted.isEmpty else { return }
     let ids = ProposalID(account: mirror.name, currency: currency)
+    var room: [String: Int] = Self.room(in: result, ids)
     for (one, why) in zip(wanted, Self.reasons(against: wanted, result, basis)) {
-      if let why {
+      let stem: String = ids.stem(day: one.dated.day, amount: one.dated.amount)
+      if room[stem, default: 1] < 1 {
+        withhold(
+          one.item, one.dated.amount,
+          "a proposal has booked this amount on this day; if the bank has it twice, give"
+            + " statements that show both", option: nil)
+      } else if let why {
         withhold(one.item, one.dated.amount, why, option: one.item.option)
       } else {
+        room[stem]? -= 1
         payments.append(
-          Payment(
-            stem: ids.stem(day: one.dated.day, amount: one.dated.amount), item: one.item,
-            amount: one.dated.amount, details: one.details, account: one.rule?.account))
+          Payment(stem: stem, item: one.item, account: one.rule?.account))
         renumber(payments.count - 1)
       }
     }
+  }
+
+  /// Returns for each stem that the ledger has how many more entries the statements have with it.
+  /// No rule and no option books a day and an amount more often than that.
+  private static func room(in result: Reconciliation, _ ids: ProposalID) -> [String: Int] {
+    var numbers: [String: Set<String>] = [:]
+    var days: Set<Day> = []
+    for case let (day, stem, number)? in result.ledger.map({ ProposalID.parts(of: $0.id) }) {
+      numbers[stem, default: []].insert(number)
+      days.insert(day)
+    }
+    var room: [String: Int] = numbers.mapValues { -$0.count }
+    let decimals: Int = result.bank.currency.exponent
+    for item in result.bank.items where days.contains(item.date) {
+      let parts: [Int128] = item.entry.parts.compactMap {
+        $0.amount?.minorUnits(decimals: decimals)
+      }
+      for amount in [item.amount] + parts { room[ids.stem(day: item.date, amount: amount)]? += 1 }
+    }
+    return room
   }
 
   /// Returns what the ledger lacks. It withholds the differences of items that have both sides.
   private mutating func findWanted(in result: Reconciliation, _ basis: ProposalBasis) -> [Wanted] {
     let rules = RuleTable(basis.rules)
     var wanted: [Wanted] = []
-    func want(_ place: Int, _ amount: Int128, _ details: BankDetails) {
-      let item: BankItem = result.bank.items[place]
-      wanted.append(
-        Wanted(
-          dated: Dated(place: place, day: item.date, amount: amount), item: item, details: details,
-          rule: rules.rule(for: item.entry, details, amount: details.amount ?? item.entry.amount)))
-    }
     for open in result.items where !open.isExplained && !open.bank.isEmpty {
       let all: [BankItem] = open.bank.map { result.bank.items[$0] }
       let whole: [Int] = all.indices.filter {
         open.status == .onlyAtBank
           || open.status == .uncertain && basis.checked.contains(all[$0].id)
       }
-      for one in whole { want(open.bank[one], all[one].amount, all[one].entry.details) }
-      for part in open.lackingParts { want(open.bank[0], part.amount, part.details) }
-      guard whole.isEmpty, open.lackingParts.isEmpty, open.difference != 0 else { continue }
+      wanted += whole.map {
+        Wanted(
+          dated: Dated(place: open.bank[$0], day: all[$0].date, amount: all[$0].amount),
+          item: all[$0], rule: rules.rule(for: all[$0].entry))
+      }
+      guard whole.isEmpty, open.difference != 0 else { continue }
       let isWhole: Bool = open.status == .uncertain && open.difference == -all[0].amount
       withhold(
         all[0], -open.difference, "it is \(open.status.rawValue): \(open.why)",
@@ -127,19 +154,15 @@ package struct Proposal {
   private static func reasons(
     against wanted: [Wanted], _ result: Reconciliation, _ basis: ProposalBasis
   ) -> [String?] {
-    let loose = UnmatchedEntries(result)
-    let checks = Withholding(result, loose, wanted: wanted.map(\.dated), basis)
-    let open: String? = result.somethingOpen(loose, basis)
+    let checks = Withholding(result, wanted: wanted.map(\.dated), basis)
     var reasons: [String?] = wanted.map { one in
       guard !basis.checked.contains(one.item.id) else { return nil }
       if result.isSignDoubtful {
         return
           "the sign of the account is in doubt; try --sign \(result.mirror.sign.other.rawValue)"
       }
-      if let why = checks.reason(for: one.dated) { return why }
-      let obstacle: String? =
-        open ?? (one.item.hasOpening ? nil : "its file has no opening balance")
-      return one.rule == nil ? obstacle.map { "no rule fits it, and " + $0 } : nil
+      if basis.lacksBankAccount { return "the files have several accounts; pass --bank-account" }
+      return checks.reason(for: one.dated) ?? (one.rule == nil ? "no rule fits it" : nil)
     }
     let passed: [Int] = wanted.indices.filter {
       reasons[$0] == nil && !basis.checked.contains(wanted[$0].item.id)
@@ -179,7 +202,12 @@ package struct Proposal {
 
   /// Returns a payment file. `against` is the other account, unless a rule names one.
   package func csv(against: String) -> [UInt8] {
-    let columns = PaymentFile.columns + [PaymentFile.dateField, PaymentFile.proposalColumn]
+    let columns =
+      PaymentFile.columns + [
+        PaymentFile.dateField, PaymentFile.proposalColumn, PaymentFile.basisColumn,
+      ]
+    var stamp: ProposalStamp = stamp
+    stamp.digest = String(payments.map(\.id).joined().digest.prefix(8))
     var bytes = Array(columns.joined(separator: ",").utf8) + [0x0d, 0x0a]
     for payment in payments {
       let item = payment.item
@@ -190,7 +218,8 @@ package struct Proposal {
       let amount = Amount.text(minorUnits: abs(payment.amount), currency: currency)
       let cells =
         [payment.id] + accounts + [
-          amount, currency.code, payment.details.proposedReference, "\(day)", item.id,
+          amount, currency.code, item.entry.details.proposedReference, "\(day)", item.id,
+          stamp.text,
         ]
       bytes += Escaping.csv(cells, guardsFormulas: false).utf8
       bytes += [0x0d, 0x0a]
@@ -200,7 +229,8 @@ package struct Proposal {
 }
 
 extension BankItem {
-  fileprivate var option: String { "--propose-anyway \(id)" }
+  /// No option is offered that would book the entry with a doubtful sign.
+  fileprivate var option: String? { proof.isSignStated ? "--propose-anyway \(id)" : nil }
 }
 
 extension BankDetails {

@@ -25,16 +25,16 @@ struct RuleTable {
     code.words.map { word in Int(word).map(String.init) ?? word }
   }
 
-  /// `details` and `amount` are those of the entry, or of one payment of its batch.
-  func rule(for entry: BankEntry, _ details: BankDetails, amount: BankAmount) -> ProposalRule? {
+  func rule(for entry: BankEntry) -> ProposalRule? {
     guard !rules.isEmpty else { return nil }
+    let details: BankDetails = entry.details
     let own: [String] = details.texts.filter { !entry.accountTexts.contains($0) }
     let texts: [[String]] = (own + details.party + details.references).map(\.words)
     let codes: [[String]] = entry.codes.map(Self.words)
     let places: [Int] = Set((texts + codes).joined()).flatMap { byFirstWord[$0] ?? [] }.sorted()
     return places.lazy.map { rules[$0] }.first { rule in
-      rule.given.isOut ?? amount.isNegative == amount.isNegative
-        && abs(amount.units) <= rule.given.amountMax?.units ?? .max
+      rule.given.isOut == entry.amount.isNegative
+        && abs(entry.amount.units) <= rule.given.amountMax.units
         && (rule.text.isEmpty || texts.contains { $0.contains(rule.text) })
         && (rule.code.isEmpty || codes.contains { $0.contains(rule.code) })
     }?.given

@@ -1,23 +1,8 @@
 import LedgerRecords
-import PaymentFiles
 
 /// The ledger's entries that are neither matched nor known to be in the bank's opening balance.
 /// Those from proposals have the day that the bank gave them.
 struct UnmatchedEntries {
-  private struct Kind: Hashable {
-    enum Part { case all, letters, digits }
-
-    let amount: Int128
-    let part: Part
-    let text: [UInt8]
-
-    init(_ amount: Int128, _ whole: String, _ part: Part) {
-      self.amount = amount
-      self.part = part
-      text = MatchText.plain(whole).filter { part == .all || $0.isDigit == (part == .digits) }
-    }
-  }
-
   /// Entries from proposals that the statements should contain, but do not.
   private(set) var strays: [Dated] = []
   /// Entries from proposals that may be in other statements.
@@ -26,9 +11,6 @@ struct UnmatchedEntries {
   private(set) var open: [Dated] = []
   /// Entries before and after the period, which may or may not be unmatched.
   private(set) var unknown: [Dated] = []
-  /// How often an amount was proposed before the period: with a text, with its letters alone, and
-  /// with its digits alone.
-  private var counts: [Kind: Int] = [:]
 
   init(_ result: Reconciliation) {
     let bank = result.bank
@@ -47,10 +29,6 @@ struct UnmatchedEntries {
         strays.append(one)
       } else if !isEarlier || !isSettled && !isExplained {
         proposed.append(one)
-      }
-      guard isEarlier else { continue }
-      for part in [Kind.Part.all, .letters, .digits] {
-        counts[Kind(one.amount, ledger[one.place].reference, part), default: 0] += 1
       }
     }
     for place in result.unmatched.entries {
@@ -83,19 +61,9 @@ struct UnmatchedEntries {
           != nil
       if isRival || item.status == .uncertain && item.ledger.count > item.bank.count {
         open += own
-      } else if item.status == .different, !item.isExplained, item.lackingParts.isEmpty {
+      } else if item.status == .different, !item.isExplained {
         open.append(Dated(place: own[0].place, day: own[0].day, amount: item.difference))
       }
     }
-  }
-
-  /// Returns whether the bank charges this amount regularly. If so, the entry is new, and not an
-  /// earlier one with a changed date.
-  func recurs(_ one: Dated, _ details: BankDetails) -> Bool {
-    func count(_ part: Kind.Part) -> Int {
-      counts[Kind(one.amount, details.proposedReference, part)] ?? 0
-    }
-    // A text with a number of its own is that of one entry.
-    return count(.all) >= 2 || count(.letters) >= 5 && count(.digits) != 1
   }
 }

@@ -5,39 +5,37 @@ import PaymentFiles
 /// amounts and days, and does not search for other groupings of the same money.
 struct Withholding {
   private let result: Reconciliation
-  private let loose: UnmatchedEntries
-  private let strays, proposed, proposedBatches, open: DatedAmounts
+  private let strays, proposed, open: DatedAmounts
   /// Several bank entries of one day may add up to one earlier proposal. This maps the place of
   /// each such bank entry to that proposal.
   private var batches: [Int: Dated] = [:]
   private let batchParts: DatedAmounts
-  /// The bank entries that may be duplicates of doubtful entries which the ledger already has.
+  /// The bank entries that the ledger has, and that another statement may show in another form.
   private let possibleDuplicates: DatedAmounts
   /// For each amount, the id of an entry of the ledger that is not known to have cleared.
   private var uncleared: [Int128: String] = [:]
   /// For each amount without its sign, the id of an open hold.
-  private var holds: [Int128: String] = [:]
-  /// The CSV files of which an entry is matched.
-  private let matchedFiles: Set<Int>
+  private let holds: [Int128: String]
   private let hasOppositeOpening: Bool
   private let isContradicted: Bool
 
   /// `wanted` has the entries that only the bank has, sorted by date.
-  init(_ result: Reconciliation, _ loose: UnmatchedEntries, wanted: [Dated], _ basis: ProposalBasis)
-  {
+  init(_ result: Reconciliation, wanted: [Dated], _ basis: ProposalBasis) {
+    let loose = UnmatchedEntries(result)
     let bank: BankAccount = result.bank
     let places = Set(wanted.map(\.place))
     self.result = result
-    self.loose = loose
     strays = DatedAmounts(loose.strays)
     proposed = DatedAmounts(loose.proposed)
     open = DatedAmounts(loose.open)
-    proposedBatches = DatedAmounts(
-      loose.proposed.filter { MatchText(result.ledger[$0.place].reference).namesBatch })
     possibleDuplicates = DatedAmounts(
-      bank.items.indices.compactMap { place in
-        guard let day = bank.items[place].mayRepeat, !places.contains(place) else { return nil }
-        return Dated(place: place, day: day, amount: bank.items[place].amount)
+      bank.items.enumerated().compactMap { place, item in
+        guard item.proof.mayRepeat || item.proof.isOfBareStatement && item.proof.gap != nil,
+          !places.contains(place)
+        else {
+          return nil
+        }
+        return Dated(place: place, day: item.date, amount: item.amount)
       })
     for one in basis.distant
     where ProposalID.parts(of: one.id) == nil
@@ -45,10 +43,11 @@ struct Withholding {
     {
       uncleared[one.amount * result.mirror.sign.factor] = one.id
     }
-    for one in Self.cancellingOut(result) { uncleared[one.amount] = one.id }
+    for one in Self.cancellingOut(result) + Self.oppositePairs(result, basis) {
+      uncleared[one.amount] = one.id
+    }
     for one in loose.unknown + loose.open { uncleared[one.amount] = result.ledger[one.place].id }
-    for hold in basis.holds { for amount in hold.amounts { holds[amount] = hold.id } }
-    matchedFiles = Self.matchedFiles(of: result)
+    holds = basis.holds
     hasOppositeOpening = Self.hasOppositeOpening(result)
     var candidates = DatedAmounts(wanted)
     for whole in loose.strays + loose.proposed {
@@ -74,24 +73,19 @@ struct Withholding {
     return recent.filter { $0.date >= first ?? .last }
   }
 
-  /// Returns the CSV files whose signs a match confirms. A match confirms nothing if the opposite
-  /// signs would match too, as with a purchase and its refund.
-  private static func matchedFiles(of result: Reconciliation) -> Set<Int> {
-    let doubtful: [BankItem] = result.bank.items.filter { $0.entry.unconfirmedFile != nil }
-    let atBank = Set(doubtful.map(\.amount))
-    let inLedger = Set(result.ledger.map(\.amount))
-    var scores: [Int: Int] = [:]
-    for item in result.items where !doubtful.isEmpty {
-      for one in item.bank.map({ result.bank.items[$0] }) {
-        guard let file = one.entry.unconfirmedFile else { continue }
-        if item.status == .matched, !atBank.contains(-one.amount) { scores[file, default: 0] += 1 }
-        if item.status == .onlyAtBank, !atBank.contains(-one.amount), inLedger.contains(-one.amount)
-        {
-          scores[file, default: 0] -= 1
-        }
-      }
+  /// Returns the ledger's own earlier entries of which another has the opposite amount. Both may be
+  /// in transit although the opening balances agree.
+  private static func oppositePairs(_ result: Reconciliation, _ basis: ProposalBasis) -> [Movement]
+  {
+    var all: [Movement] = basis.distant
+    for place in all.indices { all[place].amount *= result.mirror.sign.factor }
+    all += result.unmatched.entries.map { result.ledger[$0] }
+    all.removeAll {
+      $0.date >= result.firstDay || $0.date + result.transit < result.firstDay
+        || ProposalID.parts(of: $0.id) != nil
     }
-    return Set(scores.filter { $0.value > 0 }.keys)
+    let amounts = Set(all.map(\.amount))
+    return all.filter { amounts.contains(-$0.amount) }
   }
 
   /// Returns whether the opening balances are about each other's negative, as when a card's file
@@ -121,27 +115,23 @@ struct Withholding {
   private func doubt(about one: Dated) -> String? {
     let item: BankItem = result.bank.items[one.place]
     if isContradicted { return "the statements conflict with their own balances or totals" }
-    if item.mayRepeat != nil
+    if let gap = item.proof.gap { return gap }
+    if item.proof.mayRepeat
       || possibleDuplicates.beside(one, within: item.entry.isBatch ? result.window : 0) != nil
     {
       return "another statement may have the same entry"
     }
-    if hasOppositeOpening {
-      return "the opening balances have opposite signs; check --signs and --sign"
-    }
-    if item.entry.mayBePending { return "it has no balance, so it may be pending" }
-    guard let file = item.entry.unconfirmedFile, !matchedFiles.contains(file) else { return nil }
-    return "no match confirms the signs of its file; state them with --signs"
+    return hasOppositeOpening
+      ? "the opening balances have opposite signs; check --signs and --sign" : nil
   }
 
   /// Returns the id of an entry of the ledger with the same amount. An entry of the last days may
   /// also have been booked in the wrong direction.
   private func entryWithSameAmount(as one: Dated) -> String? {
-    let details: BankDetails = result.bank.items[one.place].entry.details
     let reversed = Dated(place: one.place, day: one.day, amount: -one.amount)
     let found: Dated? = [
       strays.equal(to: one, within: Matcher.transitDayCountMax),
-      loose.recurs(one, details) ? nil : proposed.equal(to: one, within: 2 * result.window),
+      proposed.equal(to: one, within: 2 * result.window),
       strays.equal(to: reversed, within: result.window),
       open.equal(to: reversed, within: result.window),
     ].lazy.compactMap(\.self).first
@@ -154,7 +144,6 @@ struct Withholding {
     let isBatch: Bool = result.bank.items[one.place].entry.isBatch
     let window: Int = result.window
     return [
-      result.bank.hasWholeDay(one.day) ? nil : proposedBatches.larger(than: one, within: window),
       batchParts.equal(to: one, within: window).flatMap { batches[$0.place] },
       strays.beside(one, within: window),
       proposed.beside(one, within: isBatch ? window : 0),

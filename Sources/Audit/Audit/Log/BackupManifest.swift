@@ -94,7 +94,7 @@ extension LogFault {
           reason: "the file differs from its entry in \(BackupLayout.listName)")
       case .taken, .hasBackup, .notADirectory, .unnamed, .notTheKey, .unfinished, .unproven,
         .notAMember, .numberTaken, .unreachable, .newerVersion, .notReached, .reopens, .sandbox,
-        .audit, .log:
+        .revives, .untrusted, .audit, .log:
         self.init(path: directory, offset: 0, index: .zero, reason: error.sentence)
       }
     }

@@ -33,6 +33,10 @@ package enum BackupProblem: Error, Sendable {
   case notReached(String)
   /// The restore would open closed periods. The string names them.
   case reopens(String)
+  /// The restore would omit a revocation, or cannot rule that out.
+  case revives(String)
+  /// No key outside the backup certifies it.
+  case untrusted(String)
   /// The backup is that of a sandbox.
   case sandbox
   /// A file operation failed, or the log or the evidence is invalid.
@@ -62,6 +66,12 @@ package enum BackupProblem: Error, Sendable {
     case .notReached(let reason): "nothing is restored: \(reason)"
     case .reopens(let reason):
       "nothing is restored: \(reason) Pass a later --until, or --reopen-periods."
+    case .revives(let reason):
+      "nothing is restored: \(reason) To continue, pass --revive-access, and repeat the "
+        + "revocations before clients connect."
+    case .untrusted(let reason):
+      "nothing is restored: \(reason). Pass your own trust policy with --policy, or --trust-backup "
+        + "if you trust all who could write to the backup."
     case .notAMember(let number, let members):
       "the log names no member \(number), only "
         + "\(members.map(String.init).joined(separator: ", ")). To add a node with a new "
@@ -89,9 +99,9 @@ package enum BackupProblem: Error, Sendable {
   /// Whether another run, with other options or later, can use the files that were copied.
   package var leavesCopyUsable: Bool {
     switch self {
-    case .notTheKey, .notAMember, .numberTaken, .unreachable: true
+    case .notTheKey, .notAMember, .numberTaken, .unreachable, .untrusted: true
     case .taken, .hasBackup, .notADirectory, .unnamed, .unfinished, .changed, .missing, .unproven,
-      .newerVersion, .notReached, .reopens, .sandbox, .audit, .log:
+      .newerVersion, .notReached, .reopens, .revives, .sandbox, .audit, .log:
       false
     }
   }

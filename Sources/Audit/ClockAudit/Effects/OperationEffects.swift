@@ -176,6 +176,9 @@ extension Reordering {
     if operations.ruleChanges.contains(where: { ($0 <= logged) != ($0 <= replayed) }) {
       return "it comes \(replayed < logged ? "before" : "after") a change of the rules"
     }
+    if failure.code == .unknownAccount {
+      return isRejected ? "one of its accounts is not opened then" : "its accounts allow it then"
+    }
     if failure.code == .insufficientFunds, searches, let account = member.accounts.first,
       let near = overtaken(by: index, funding: account, gains: !isRejected)
     {

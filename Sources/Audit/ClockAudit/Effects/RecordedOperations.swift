@@ -96,8 +96,9 @@ struct RecordedOperations: Sendable {
   }
 
   private static func decidesOutcomes(_ policy: Record, in records: borrowing RawSpan) -> Bool {
-    let key: PolicyKey? = try? PolicyChange(policy.body, in: records).key
-    return [.overdraft, .accountsOpen, .openHoldsMax].contains(key)
+    guard let change = try? PolicyChange(policy.body, in: records) else { return false }
+    if change.key == .featureLevel { return change.value >= FeatureLevel.safeDefaults }
+    return [.overdraft, .accountsOpen, .openHoldsMax].contains(change.key)
   }
 
   fileprivate func read<Value>(

@@ -25,6 +25,8 @@ package struct ClusterView: Sendable {
   package var foreign: [NodeAddress] = []
   /// URLs of members at which a node with another key answered.
   package var otherKeys: Set<String> = []
+  /// The number of members that were found through others, and refuse the client's credentials.
+  package var denyingCount: Int = 0
   /// URLs of members that refused to answer, with the reasons.
   package var refusals: [String: String] = [:]
   /// The URLs of the nodes that have responded that they are still starting.
@@ -77,7 +79,7 @@ extension NodeClient {
         isNear = isNear || seed.isLoopback
         if list.ownKey == nil || !lists.contains(where: { $0.ownKey == list.ownKey }) {
           var node = NodeAddress(url: seed.url, name: seed.name)
-          node.ledger = list.ledger?.text
+          node.ledger = list.ledger
           view.nodes.append(node)
         }
         lists.append(list)
@@ -85,8 +87,8 @@ extension NodeClient {
     }
     guard let newest = lists.max(by: { $0.index < $1.index }) else { return view }
     (view.members, view.name) = (newest.members, newest.cluster)
-    view.ledger = lists.compactMap { $0.ledger?.text }.first
-    view.isLedgerPending = view.ledger == nil && lists.contains { $0.ledger == .null }
+    view.ledger = lists.compactMap(\.ledger).first
+    view.isLedgerPending = view.ledger == nil
     let known = Set(lists.compactMap(\.ownKey))
     var candidates: [(key: String, address: NodeAddress)] = []
     for member in newest.members {
@@ -102,10 +104,11 @@ extension NodeClient {
       switch answer {
       case .failure(let error):
         view.refusals[candidate.address.url] = error.reason
+        if error.isDenial { view.denyingCount += 1 }
         if error.cause == .starting { view.starting.insert(candidate.address.url) }
       case .success(let list) where list.ownKey == candidate.key:
         view.nodes.append(candidate.address)
-        view.nodes[view.nodes.count - 1].ledger = list.ledger?.text
+        view.nodes[view.nodes.count - 1].ledger = list.ledger
       case .success:
         view.otherKeys.insert(candidate.address.url)
       }
@@ -168,8 +171,8 @@ private struct MemberList: Sendable {
   let members: [ClusterView.Member]
   /// The public key of the node that answered; nil if it reported none.
   let ownKey: String?
-  /// Nil from a node before 1.3.0.
-  let ledger: JSONDocument?
+  /// Nil while the cluster has no ledger yet.
+  let ledger: String?
 
   init?(_ body: JSONDocument) {
     guard let members = body["members"]?.elements, body["node_id"]?.text != nil else { return nil }
@@ -177,7 +180,7 @@ private struct MemberList: Sendable {
     index = body["index"]?.integer ?? 0
     self.members = members.compactMap(ClusterView.Member.init)
     ownKey = body["public_key"]?.text
-    ledger = body["ledger"]
+    ledger = body["ledger"]?.text
   }
 
   /// False if the cluster names differ, or if both lists contain all keys and have none in common.

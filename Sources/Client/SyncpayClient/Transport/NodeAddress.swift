@@ -44,6 +44,16 @@ package struct NodeAddress: Hashable, Sendable {
     self.init(url: url, name: name)
   }
 
+  /// Accepts the address that a user gives a client. Without a scheme it means HTTPS if the client
+  /// has files for TLS, or if its key would leave this machine.
+  package init?(seed text: String, tls: ClientTLSFiles, hasKey: Bool) {
+    guard let plain = NodeAddress(typed: text) else { return nil }
+    let hasFiles: Bool = tls.authorities != nil || tls.certificate != nil
+    let isSecure: Bool =
+      !text.contains("://") && !plain.isSocket && (hasFiles || hasKey && !plain.isLoopback)
+    self.init(typed: isSecure ? "https://" + text : text)
+  }
+
   /// Whether the text is `host`, `host:port` or `[address]:port`, with a port from 1 to 65535 if
   /// there is one.
   private static func hasPossiblePort(_ text: Substring) -> Bool {

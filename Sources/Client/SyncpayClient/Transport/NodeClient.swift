@@ -19,8 +19,6 @@ package struct Answer: Sendable {
   package let bytes: [UInt8]
   /// The delay in `Retry-After`; nil if absent.
   package let retryAfter: Duration?
-  /// Whether the header `Allow` lists methods, and not that of the request.
-  package var excludesMethod: Bool = false
 
   /// An answer from its parts.
   package init(
@@ -155,6 +153,23 @@ package struct ClientTLSFiles: Sendable {
   }
 }
 
+/// Where a client sends its key without TLS. Members announce their own addresses, so the user's
+/// addresses decide that for all of them.
+package enum PlainKeyUse: Sendable {
+  case nowhere, onLoopback, anywhere
+
+  /// `isStated`: whether the user has asked for plain HTTP.
+  package init(seeds: [NodeAddress], isStated: Bool) {
+    let isSecure: Bool = seeds.contains { $0.url.hasPrefix("https:") }
+    self = isSecure ? .nowhere : isStated ? .anywhere : .onLoopback
+  }
+
+  func allows(_ node: NodeAddress) -> Bool {
+    self == .anywhere || node.isSocket || node.url.hasPrefix("https:")
+      || self == .onLoopback && node.isLoopback
+  }
+}
+
 /// Sends requests to nodes over persistent connections.
 package struct NodeClient: Sendable {
   /// Maximum size of an answer, bytes. A larger answer is an error; nodes limit the size of their
@@ -170,8 +185,7 @@ package struct NodeClient: Sendable {
   private let blockingLoop: any EventLoop
   /// Sent with every request; nil for none.
   var apiKey: String?
-  /// Whether the key is sent only over HTTPS and to Unix sockets.
-  private let isKeySecret: Bool
+  private let plainKeyUse: PlainKeyUse
   private let proxy: HTTPProxy?
   private let hasCertificate: Bool
 
@@ -179,14 +193,14 @@ package struct NodeClient: Sendable {
   package var hasCredentials: Bool { apiKey != nil || hasCertificate }
 
   /// Runs `body` with a client and closes the client afterwards. `tls`: files for HTTPS.
-  /// `apiKey`: sent with every request; with `isKeySecret` only over HTTPS and to Unix sockets.
+  /// `apiKey`: sent with every request that `plainKeyUse` allows.
   package static func with<Result>(
     connectionsPerNode: Int = 64, tls: ClientTLSFiles = ClientTLSFiles(),
     apiKey: String? = nil,
-    isKeySecret: Bool = false, _ body: (NodeClient) async throws -> Result
+    plainKeyUse: PlainKeyUse = .anywhere, _ body: (NodeClient) async throws -> Result
   ) async throws -> Result {
     try await NodeClient(
-      connectionsPerNode: connectionsPerNode, tls: tls, apiKey: apiKey, isKeySecret: isKeySecret
+      connectionsPerNode: connectionsPerNode, tls: tls, apiKey: apiKey, plainKeyUse: plainKeyUse
     ).closing(after: body)
   }
 
@@ -207,7 +221,7 @@ package struct NodeClient: Sendable {
   /// A client that must be closed. `silence`: a request ends after so long without a byte.
   package init(
     connectionsPerNode: Int = 64, tls: ClientTLSFiles, apiKey: String? = nil,
-    isKeySecret: Bool = false, proxy: HTTPProxy? = nil, silence: Duration? = nil
+    plainKeyUse: PlainKeyUse = .anywhere, proxy: HTTPProxy? = nil, silence: Duration? = nil
   ) throws(ClientError) {
     var configuration = HTTPClient.Configuration()
     configuration.tlsConfiguration = try tls.configuration()
@@ -223,7 +237,9 @@ package struct NodeClient: Sendable {
     blockingLoop = http.eventLoopGroup.next()
     // A key from a file ends with a line break.
     self.apiKey = apiKey?.filter { !$0.isWhitespace }
-    (self.isKeySecret, self.proxy, hasCertificate) = (isKeySecret, proxy, tls.certificate != nil)
+    self.plainKeyUse = plainKeyUse
+    self.proxy = proxy
+    hasCertificate = tls.certificate != nil
   }
 
   /// Closes all connections.
@@ -244,7 +260,7 @@ package struct NodeClient: Sendable {
     proxy?.address(&wire.url, &wire.headers)
     // The library sends no Host to a Unix socket, but HTTP/1.1 demands one (RFC 9112 §3.2).
     if node.isSocket { wire.headers.add(name: "host", value: "localhost") }
-    if let apiKey, !isKeySecret || node.isSocket || node.url.hasPrefix("https:") {
+    if let apiKey, plainKeyUse.allows(node) {
       wire.headers.add(name: "authorization", value: "Bearer \(apiKey)")
     }
     if let body = request.body {
@@ -260,16 +276,13 @@ package struct NodeClient: Sendable {
         ? (try? await Self.body(of: response, until: .now + .milliseconds(100))) ?? []
         : try await Self.body(of: response, until: deadline)
       let isText = request.reading == .parsed || request.reading == .bytes && response.status != .ok
-      var answer = Answer(
+      return Answer(
         status: Int(response.status.code), body: isText ? try? JSONDocument(parsing: bytes) : nil,
         text: isText ? String(decoding: bytes, as: UTF8.self) : "", bytes: bytes,
         retryAfter: response.headers.first(name: "retry-after").flatMap {
           HTTPDate.delay(
             retryAfter: $0, date: response.headers.first(name: "date"), now: Int64(time(nil)))
         })
-      let allowed: [Substring] = response.headers[canonicalForm: "allow"]
-      answer.excludesMethod = !allowed.isEmpty && !allowed.contains(request.method[...])
-      return answer
     } catch {
       throw NoAnswer(error)
     }

@@ -67,61 +67,28 @@ extension OutcomeCode {
 }
 
 extension Answer {
-  /// The codes with which nodes before 1.4.0 refuse a request for operations. It omits those that
-  /// gateways use too, such as `body_too_large`. Any other code leaves doubt.
-  private static let unmarkedCodes: Set<String> = [
-    "account_not_allowed", "administration_elsewhere", "api_key_invalid", "authorization_repeated",
-    "certificate_refused", "certificate_required", "credentials_disagree", "credentials_missing",
-    "field_unknown", "field_unsupported", "other_ledger", "path_unknown", "payments_elsewhere",
-    "role_missing", "tls_required", "token_refused", "too_many_failures", "too_many_payments",
-    "json_lone_surrogate", "json_not_utf8", "json_string_too_long", "json_too_many_members",
-    // Before 1.2.0, `POST /v1/payments` takes only batch requests.
-    "body_not_array",
-  ]
-
-  /// Whether the body has the mark that nodes put on their errors from 1.4.0 on.
-  package var isMarked: Bool { body?["source"] == "syncpay" }
-
   /// Whether the body says that the ledger has rejected the operation. The status and the code do
   /// not prove that: a gateway may change the status, and some refusals have a rejection's code.
   package var isRejection: Bool {
     guard let code = body?["code"]?.text, OutcomeCode.rejectionNames.contains(code),
       code != OutcomeCode.idReused.name
     else { return false }
-    // The routes for plain payments have no such field, but every release uses these words there.
+    // The routes for plain payments have no such field, but always use these words.
     return body?["status"] == "rejected"
       || body?["error"]?.text?.hasPrefix("The payment was rejected at sequence ") == true
   }
 
-  /// Whether a node says that it has no such route, as one of an earlier version does. It responds
-  /// with 405 if another method's route matches the path. Gateways use that code too, but with the
-  /// header `Allow` it means that nobody there takes the request's method.
-  package var lacksRoute: Bool {
-    body?["code"] == "path_unknown"
-      || status == 405 && body?["code"] == "method_not_allowed" && excludesMethod
-  }
-
-  /// Whether a node before 1.4.0 refuses a position in the feed. Those before 1.3.0 refuse all.
-  package var refusesPosition: Bool {
-    !isMarked && body?["code"] == "parameter_invalid" && body?["field"] == "after"
-  }
-
   /// The code of an error that a node has written, or nil if a gateway may have written it.
   ///
-  /// An unmarked 5xx never counts: gateways use the same words, such as `overloaded`.
+  /// Gateways use the same codes, such as `overloaded`. Only a node's errors have the field
+  /// `source`, and a rejection is the record of its operation.
   package var nodeErrorCode: String? {
-    guard !isSuccess, case .string(let code) = body?["code"], body?["error"]?.text != nil else {
-      return nil
-    }
+    guard !isSuccess, body?["source"] == "syncpay" || isRejection,
+      case .string(let code) = body?["code"], body?["error"]?.text != nil
+    else { return nil }
     // A node sends the elements of a batch response only with status 200. A gateway has changed
     // that status, so the element says nothing about the request as a whole.
-    guard body?["http_status"] == nil else { return nil }
-    if isMarked { return code }
-    let isOfField = body?["field"]?.text.map { code.hasPrefix($0 + "_") } == true
-    let isKnown =
-      Self.unmarkedCodes.contains(code) || lacksRoute || status == 400 && isOfField
-      || [400, 409, 422].contains(status) && OutcomeCode.rejectionNames.contains(code)
-    return status / 100 == 4 && isKnown ? code : nil
+    return body?["http_status"] == nil ? code : nil
   }
 
   /// Returns whether the same request may succeed later or at another node.

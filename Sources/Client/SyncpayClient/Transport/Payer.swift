@@ -58,9 +58,9 @@ package struct Payer: Sendable {
         case .retry: if code == "cluster_not_upgraded" { notUpgraded = answer }
         case .inDoubt: return (.undecided(reason: reason, mayBeMade: true), tries)
         case .rejected, .refused:
-          // A node of the earlier version lacks the route or a field. The other answer says what to
-          // do.
-          let isOfOldNode = answer.lacksRoute || answer.status == 400
+          // During an upgrade, a node of the last release lacks a new route or field. The other
+          // answer says what to do.
+          let isOfOldNode = code == "path_unknown" || answer.status == 400
           return (.refused(isOfOldNode ? notUpgraded ?? answer : answer), tries)
         }
       }

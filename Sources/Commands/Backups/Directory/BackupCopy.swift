@@ -154,6 +154,7 @@ struct BackupCopy<Files: LogFileSystem> {
       of: copied, after: last.index, end: end.checkpoint.index, unread: stop.damage ?? unread,
       to: "\(partial)/\(LeftOut.fileName)")
     if !stop.reopensPeriods { try leftOut.requireNoClosing() }
+    if !stop.revivesAccess { try leftOut.requireNoRevocation() }
     // A newer trust policy does not know this checkpoint's signers. The backup's last checkpoint
     // then proves it through the hash chain.
     let isTrusted =

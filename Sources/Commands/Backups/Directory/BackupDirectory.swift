@@ -104,7 +104,7 @@ package struct BackupDirectory<Files: LogFileSystem> {
       if try files.openIfPresent(successionPath) != nil { try files.remove(successionPath) }
       if let succession { try files.replace(successionPath, Array(succession.utf8)) }
     }
-    // The list leaves the claims out: earlier versions refuse a list with names that they lack.
+    // The list leaves the claims out: they follow from the log.
     for since in replays ? [earlier, nil] : [earlier] {
       _ = try files.prove(
         log, checkpoint: checkpointPath, policy: policyPath,

@@ -7,7 +7,7 @@ import PlainText
 import SegmentLog
 
 /// What a backup has after the checkpoint at which a restore stops. The restored ledger knows none
-/// of it: these ids can be used again, and these periods are open.
+/// of it: these ids can be used again, these periods are open, and these keys are valid.
 package struct LeftOut: Sendable {
   /// An applied closing.
   package struct Closing: Sendable {
@@ -29,6 +29,9 @@ package struct LeftOut: Sendable {
   package private(set) var closings: [Closing] = []
   /// Why the list may lack the end of the backup, or nil if it is complete.
   package private(set) var unread: String?
+  /// The permissions and keys where the restore stops, and at the end of what could be read.
+  private var restoredAccess = AccessTable()
+  private var newestAccess = AccessTable()
 
   /// Replays a log, and writes the operations after batch `last` to `path`. The log should reach
   /// batch `end`.
@@ -43,7 +46,11 @@ package struct LeftOut: Sendable {
     do throws(AuditError) {
       let replayed = try log.replay(through: end, listing: .none) {
         header, records, outcomes, ledger in
-        guard header.index > last else { return .proceed }
+        newestAccess = ledger.cluster.access
+        guard header.index > last else {
+          restoredAccess = newestAccess
+          return .proceed
+        }
         var events = AppliedEvents(records, outcomes)
         while let event = events.next(in: records, of: ledger) {
           guard let operation = event.operation(in: records), event.outcome.code != .duplicate
@@ -95,6 +102,30 @@ package struct LeftOut: Sendable {
     json.endObject()
     json.endObject()
     json.endLine()
+  }
+
+  /// What the restored ledger allows, and the backup's end does not.
+  package var revivedAccess: [String] {
+    guard restoredAccess.hasHadPrincipal else {
+      return newestAccess.hasHadPrincipal
+        ? ["access without credentials, at nodes that do not set http.authentication"] : []
+    }
+    let keys: [String] = restoredAccess.keys.values.filter { newestAccess.keys[$0.id] != $0 }
+      .map { "the API key \(APIKey.text(ofID: $0.id)) of \($0.principal)" }
+    let permissions: [String] = restoredAccess.rules.flatMap { principal, rules in
+      rules.filter { !newestAccess.grants($0.role, to: principal, for: $0.prefix) }
+        .map { "the permission \($0.text) of \(principal)" }
+    }
+    return (keys + permissions).sorted()
+  }
+
+  /// Throws if a revocation is omitted, or may be.
+  func requireNoRevocation() throws(BackupProblem) {
+    guard revivedAccess.isEmpty else {
+      throw .revives("it revives \(revivedAccess.joined(separator: ", ")).")
+    }
+    guard let unread, !restoredAccess.isEmpty else { return }
+    throw .revives("the rest of the backup cannot be read, and may revoke keys. \(unread)")
   }
 
   /// Throws if a closing is omitted, or may be.

@@ -19,17 +19,20 @@ package struct RestoreStop {
   private let search: ((LogIndex) throws -> SignedNote?)?
   /// Whether closings may be omitted.
   let reopensPeriods: Bool
+  /// Whether revocations of keys and permissions may be omitted.
+  let revivesAccess: Bool
   /// Why the newest part of the backup cannot be found, or nil if it can.
   let damage: String?
 
   /// `search` finds the last signed checkpoint at or before a batch. Without it, the checkpoints
   /// are those in the backup's directory.
   package init(
-    _ limit: Limit, reopensPeriods: Bool, damage: String? = nil,
+    _ limit: Limit, reopensPeriods: Bool, revivesAccess: Bool = false, damage: String? = nil,
     search: ((LogIndex) throws -> SignedNote?)? = nil
   ) {
     self.limit = limit
     self.reopensPeriods = reopensPeriods
+    self.revivesAccess = revivesAccess
     self.damage = damage
     self.search = search
   }

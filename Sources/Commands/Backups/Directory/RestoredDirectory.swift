@@ -23,7 +23,8 @@ package struct RestoredDirectory: Sendable {
   /// The restored node abstains from votes until it holds an entry of a later leader, because other
   /// nodes may have acknowledged entries after the backup.
   ///
-  /// - `policyPath`: the trust policy whose signatures count; by default the backup's own.
+  /// - `policyPath`: the trust policy whose signatures count. Without it, the node's key must have
+  ///   signed the backup, unless `trustsBackup` accepts the backup's own policy.
   /// - `keyPath`: the file with the node's private key, which a backup never contains. Without it
   ///   the node creates a new key, which a running cluster refuses.
   /// - `newDirectoryID`: the id of the data directory if the log does not name one.
@@ -35,6 +36,7 @@ package struct RestoredDirectory: Sendable {
   /// - `warn`: gets each warning as soon as its cause is known, and may get it again later.
   package init(
     _ backup: String, at path: String, number: UInt16, policyPath: String?, keyPath: String? = nil,
+    trustsBackup: Bool = false,
     newDirectoryID: UInt64, stop: RestoreStop? = nil, isBucket: Bool = false,
     state: (any SavedState)? = nil, joiningSeed: [UInt8]? = nil,
     isCopy: @escaping (String, String) -> Bool = { _, _ in false },
@@ -50,6 +52,13 @@ package struct RestoredDirectory: Sendable {
     }
     // This reads segments, which a bucket must download, so its options are checked first.
     if !isBucket { try requireVersion() }
+    let derivedPath: String = making.partial + ".policy"
+    defer { try? files.remove(derivedPath) }
+    var policyPath: String? = policyPath
+    if policyPath == nil, !trustsBackup {
+      policyPath = try identity.verifySignature(
+        of: backup, needsMembers: stop != nil || state != nil, policyAt: derivedPath, in: files)
+    }
     var copy = try BackupCopy(
       of: backup, isBucket: isBucket, isWhole: stop == nil, to: making.partial,
       policyPath: policyPath, files, meter)

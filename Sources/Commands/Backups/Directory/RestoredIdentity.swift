@@ -15,8 +15,8 @@ struct RestoredIdentity {
   /// The content of the node's key file, or nil if the node is to make a new key.
   private(set) var keyFile: [UInt8]?
   /// The public keys in that file. The first one identifies the node.
-  private var publicKeys: [[UInt8]] = []
-  private let keyPath: String
+  private(set) var publicKeys: [[UInt8]] = []
+  let keyPath: String
 
   /// Determines the restored node's identity. `joiningSeed` is the random seed for a new member's
   /// key, or nil if the log already lists the node as a member.

@@ -159,7 +159,6 @@ package struct LogCopy {
           sources.append(sources.removeFirst())
         }
       }
-      if done == 0 { try refuseOlderFormat() }
       done += segment.byteCount
     }
   }
@@ -197,16 +196,5 @@ package struct LogCopy {
       try await fetchSound(id)
     }
     if earlier?.forget(id, in: backup) != true { needsReplay = true }
-  }
-
-  /// Throws if the segments that were copied have an older format, which cannot be verified here.
-  private func refuseOlderFormat() throws(CommandFailure) {
-    guard case .older(_, let format)? = OtherVersion(of: backup.partial, in: PosixFileSystem())
-    else { return }
-    throw CommandFailure(
-      .refused,
-      "\(sources[0].name) runs an older version, with format \(format). Remove"
-        + " \(backup.partial), make"
-        + " the backup with the syncpay of that version, and convert it with `syncpay upgrade`.")
   }
 }

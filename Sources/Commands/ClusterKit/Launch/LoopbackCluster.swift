@@ -58,6 +58,11 @@ package struct LoopbackCluster: Sendable {
     return ProcessState.all().first { Self.isNode($0) && ProcessState.hasOpen(lock, $0) }
   }
 
+  /// Whether the node runs as the process that ``launch(_:)`` has started for this directory.
+  package func hasLaunched(_ file: NodeFile) -> Bool {
+    namedPID(file).map { ProcessState.arguments(of: $0).contains(Self.dataSetting(file)) } ?? false
+  }
+
   private func namedPID(_ file: NodeFile) -> pid_t? {
     Files.small(pidPath(file)).flatMap { pid_t($0.prefix { $0.isNumber }) }
   }

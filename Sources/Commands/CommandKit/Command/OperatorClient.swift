@@ -5,11 +5,6 @@ package import SyncpayClient
 /// Sends an operator's requests to the cluster. Any node accepts a request and forwards it.
 package struct OperatorClient: Sendable {
   private static let attemptMin = Duration.milliseconds(300)
-  /// The codes with which a node before 1.4.0 says in a 5xx that it has done nothing.
-  private static let unmarkedCodes: Set<String?> = [
-    "no_leader", "not_ready", "cluster_not_upgraded", "transfer_failed", "starting",
-    "access_unknown", "keys_unknown", "ledger_unknown",
-  ]
 
   private let client: NodeClient
   private let nodes: [NodeAddress]
@@ -45,14 +40,8 @@ package struct OperatorClient: Sendable {
       let code = answer.body?["code"]?.text
       if code == "in_doubt" { throw Self.inDoubt(answer.sentence) }
       let isRefusal = answer.isOfNode && answer.status / 100 == 4 && !answer.isWorthRetrying
-      guard answer.nodeErrorCode != nil || isRefusal || Self.unmarkedCodes.contains(code) else {
+      guard answer.nodeErrorCode != nil || isRefusal else {
         throw Self.inDoubt("\(node.name): \(Result.success(answer).failureReason)")
-      }
-      if answer.lacksRoute {
-        throw CommandFailure(
-          .refused,
-          "\(node.name) runs an earlier version, which does not support this request: "
-            + "upgrade it.")
       }
       if answer.status == 421 {
         misdirected.insert(node.url)

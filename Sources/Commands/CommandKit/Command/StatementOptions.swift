@@ -10,8 +10,8 @@ package struct StatementOptions: ParsableArguments {
   /// The help text that both commands share.
   package static let discussion = """
     The statement has the opening and closing balances, the entries with a running balance, and \
-    the open holds. It also lists entries whose error bound overlaps --from or --to. Times are RFC \
-    3339, and a date means the start of that day.
+    the open holds. It also lists entries whose error bound overlaps --from or --to. A statement \
+    for days covers the days of the books instead, and has no holds. Times are RFC 3339.
     """
 
   @Option(help: "The account's name.")
@@ -39,10 +39,10 @@ package struct StatementOptions: ParsableArguments {
 
   @Option(
     help: """
-      With 'value', select and sort entries by their booking dates; --from and --to are then \
-      days.
+      Select entries by their booking dates (value), or by their timestamps (time); default: value \
+      if the period is given in days.
       """)
-  private var dates = Dates.time
+  private var dates: Dates?
 
   @OptionGroup private var zone: ZoneOption
 
@@ -62,12 +62,13 @@ package struct StatementOptions: ParsableArguments {
 
   /// Returns the days of a statement by dates, or nil for one by times.
   package func days() throws -> Range<Day>? {
-    guard dates == .value else { return nil }
+    let ends: [String?] = try [from, to].map { Day.usualText(of: NameText.trimmed($0).utf8) }
+    guard dates ?? (ends.contains(nil) ? .time : .value) == .value else { return nil }
     guard zone.name == "UTC" else {
       throw ValidationError(
-        "--dates value uses the time zone of the books, and cannot be combined with --zone.")
+        "a statement by dates uses the time zone of the books; --zone needs --dates time.")
     }
-    return try Day.typed(from)..<Day.typed(to)
+    return try Day.typed(ends[0] ?? from)..<Day.typed(ends[1] ?? to)
   }
 
   /// Returns the statement's period, in nanoseconds since 1970.

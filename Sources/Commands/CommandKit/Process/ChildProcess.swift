@@ -23,12 +23,13 @@ package enum ChildProcess {
   /// `outputByteCountMax` is an error.
   package static func run(
     _ program: String, _ arguments: [String], input: [UInt8] = [],
+    variables: [String: String] = [:],
     within limit: Duration = .seconds(600),
     outputByteCountMax: Int = 64 << 20
   ) async throws(CommandFailure) -> Result {
     do {
       return try await withThrowingTaskGroup(of: Result?.self) { tasks in
-        tasks.addTask { try await finish(program, arguments, input, outputByteCountMax) }
+        tasks.addTask { try await finish(program, arguments, input, variables, outputByteCountMax) }
         tasks.addTask {
           try await Task.sleep(for: limit)
           return nil
@@ -43,11 +44,15 @@ package enum ChildProcess {
   }
 
   private static func finish(
-    _ program: String, _ arguments: [String], _ input: [UInt8], _ outputByteCountMax: Int
+    _ program: String, _ arguments: [String], _ input: [UInt8], _ variables: [String: String],
+    _ outputByteCountMax: Int
   ) async throws -> Result {
     let executable: Executable = program.contains("/") ? .path(FilePath(program)) : .name(program)
+    var changes: [Environment.Key: String?] = [:]
+    for (name, value) in variables { changes[Environment.Key(stringLiteral: name)] = value }
     let result = try await Subprocess.run(
-      executable, arguments: Arguments(arguments), input: .inputWriter,
+      executable, arguments: Arguments(arguments), environment: .inherit.updating(changes),
+      input: .inputWriter,
       output: .string(limit: outputByteCountMax), error: .combinedWithOutput
     ) { execution in
       // A program may end before it has read everything; its status says why. With the input as an

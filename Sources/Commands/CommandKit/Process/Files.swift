@@ -58,6 +58,7 @@ package enum Files {
 
   /// Appends to a file, which it creates if necessary, and waits until the disk has that.
   package static func append(_ bytes: [UInt8], to path: String) throws(CommandFailure) {
+    FileModes.restrict(existing: path)
     let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
     defer { close(descriptor) }
     guard descriptor >= 0, HostOutput.write(bytes, to: descriptor) == 0, fsync(descriptor) == 0
@@ -73,6 +74,7 @@ package enum Files {
     let isRegular = stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG
     let file = URL(filePath: path)
     guard isRegular, !path.hasPrefix("/dev/std") else { return try Data(bytes).write(to: file) }
+    FileModes.restrict(existing: path)
     try Data(bytes).write(to: file.resolvingSymlinksInPath(), options: .atomic)
   }
 

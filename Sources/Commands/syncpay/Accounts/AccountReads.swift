@@ -74,7 +74,7 @@ struct ReadOptions: ParsableArguments {
     }
     let isDated: Bool = !columns.contains("value_date") && rows.contains { $0["value_date"] != nil }
     if !rows.isEmpty {
-      nodes.show(rows, columns: columns, ifPresent: ["value_date", "force", "operation"])
+      nodes.show(rows, columns: columns, ifPresent: ["value_date", "force", "operation", "opened"])
     }
     if isDated { Terminal.note(Self.backdatedNote) }
     if count == 0 { Terminal.note("No \(name).") }

@@ -11,57 +11,61 @@ struct AccountRestriction: ParsableArguments {
   @Flag(help: "Change the state even if that lifts a freeze or reopens a closed account.")
   var lift: Bool = false
 
-  func make(_ wanted: AccountStatus) async throws {
-    var version: UInt64?
-    do { if !lift { version = try await checkedVersion(before: wanted) } } catch let failure
-      as CommandFailure where failure.reason == .unreachable
-    {
-      let earlier: String? = change.operation.id.map {
-        " An earlier request with the id \($0) may have applied it."
-      }
-      throw CommandFailure(
-        .unreachable, "this command did not apply the operation: \(failure.message)\(earlier ?? "")"
-      )
+  @Flag(help: "Change the accounts of this name in all their currencies, atomically.")
+  var allCurrencies: Bool = false
+
+  func validate() throws {
+    guard !allCurrencies || change.name.currency == nil && change.expectedVersion == nil else {
+      throw ValidationError(
+        "--all-currencies cannot be combined with --currency or --expected-version.")
     }
-    try await change.make([("state", .string(wanted.name))], version: version)
+  }
+
+  func make(_ wanted: AccountStatus) async throws {
+    guard !allCurrencies else { return try await makeForAll(wanted) }
+    let version: UInt64? = lift ? nil : try await checkedVersion(before: wanted)
+    try await change.make(
+      [("state", .string(wanted.name)), ("lift", lift ? .bool(true) : nil)], version: version)
+  }
+
+  /// Changes all accounts of the name in one group. Those with a stricter state keep it.
+  private func makeForAll(_ wanted: AccountStatus) async throws {
+    let name: String = NameText.trimmed(change.name.account)
+    let basis: AccountChange.Basis = try await change.basis(at: "/v1/accounts", [("account", name)])
+    let accounts: [JSONDocument] =
+      basis.body?[basis.isRetry ? "operations" : "accounts"]?.elements ?? []
+    guard (1...GroupOperation.memberCountMax).contains(accounts.count) else {
+      throw CommandFailure(
+        .refused,
+        "\(name.printable) has \(accounts.count) accounts that this client can read, and"
+          + " --all-currencies changes 1 to \(GroupOperation.memberCountMax). Nothing was changed.")
+    }
+    let legs: [JSONDocument] = accounts.map { account in
+      let present = AccountStatus.allCases.first { $0.name == account["state"]?.text } ?? wanted
+      let state: AccountStatus = !lift && wanted.weakens(present) ? present : wanted
+      return JSONDocument(present: [
+        ("type", "change_account"), ("account", .string(name)), ("currency", account["currency"]),
+        ("state", .string(state.name)), ("lift", lift ? .bool(true) : nil),
+        ("expected_version", lift ? nil : account[basis.isRetry ? "expected_version" : "version"]),
+      ])
+    }
+    try await change.operation.make("POST", "/v1/groups", [("operations", .array(legs))])
   }
 
   /// Throws if the account has a stricter state. Returns the version that the change must expect,
-  /// so that a state which somebody sets meanwhile is not lifted either.
+  /// so that a state which somebody sets meanwhile is not lifted either. The ledger checks that
+  /// too, but not until an upgrade is finalized.
   private func checkedVersion(before wanted: AccountStatus) async throws -> UInt64? {
-    let name = change.name
-    let nodes = change.operation.nodes
-    let stricter: [AccountStatus] = wanted == .frozen ? [.closed] : [.frozen, .closed]
-    func number(_ value: JSONDocument?) -> UInt64? { value?.text.flatMap { UInt64($0) } }
-    return try await nodes.read { given in
-      var reader: Reader = given
-      reader.isPatient = true
-      // A retry must repeat the first request, whatever has happened to the account since.
-      if let id = change.operation.id {
-        let first = try await reader.answer(
-          "/v1/operations/" + id.queryEncoded, [], or: [403, 404])
-        if first.isSuccess { return number(first.body?["expected_version"]) }
-      }
-      let query: [(String, String?)] = [
-        ("currency", name.currency ?? "USD"), ("consistency", "linearizable"),
-      ]
-      let answer: Answer = try await reader.answer(name.path, query, or: [400, 403, 404])
-      if answer.status == 403 {
-        Terminal.complain(
-          "warning: you may not read \(name.account.printable), so its state is not checked. If it"
-            + " is \(stricter.map(\.name).joined(separator: " or ")), this command lifts that.")
-      }
-      // The node explains any other refusal when it gets the change.
-      guard answer.isSuccess, let account = answer.body else { return nil }
-      guard let state = stricter.first(where: { $0.name == account["state"]?.text }) else {
-        return number(account["version"])
-      }
-      throw CommandFailure(
-        .refused,
-        "\(name.account.printable) is \(state.name), which is stricter than \(wanted.name), so"
-          + " nothing was changed. To "
-          + (state == .frozen ? "lift the freeze" : "reopen it") + " as \(wanted.name), add --lift."
-      )
-    }
+    // The node explains any refusal of the read when it gets the change.
+    let basis: AccountChange.Basis = try await change.basis(tolerating: [400, 403, 404])
+    guard !basis.isRetry,
+      let state = AccountStatus.allCases.first(where: { $0.name == basis.body?["state"]?.text }),
+      wanted.weakens(state)
+    else { return basis.version }
+    throw CommandFailure(
+      .refused,
+      "\(change.name.account.printable) is \(state.name), which is stricter than \(wanted.name), so"
+        + " nothing was changed. To "
+        + (state == .frozen ? "lift the freeze" : "reopen it") + " as \(wanted.name), add --lift.")
   }
 }

@@ -29,7 +29,9 @@ struct AccountName: ParsableArguments {
   @Argument(help: "The account's name.")
   var account: String
 
-  @Option(help: "The account's currency; default: USD.", transform: { $0.uppercased() })
+  @Option(
+    help: "The account's currency; default: USD. A change needs it if the name has several.",
+    transform: { $0.uppercased() })
   var currency: String?
 
   func validate() throws {
@@ -70,7 +72,7 @@ struct AccountLimits: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "A metadata pair. Repeatable. These pairs replace all earlier ones, but nothing can "
+      "A metadata pair. Repeatable. Other pairs stay, and KEY= removes one, but nothing can "
         + "be erased from the log.", valueName: "key=value"))
   var metadata: [String] = []
 
@@ -178,7 +180,21 @@ struct AccountsSet: OperatorCommand {
     }
   }
 
-  func perform() async throws { try await change.make(limits.fields(), amounts: limits.amounts) }
+  func perform() async throws {
+    var fields: [(String, JSONDocument?)] = try limits.fields()
+    var version: UInt64?
+    if let typed = try JSONDocument(metadata: limits.metadata)?.members {
+      // The request replaces all pairs. Its version protects those that somebody sets meanwhile.
+      let basis: AccountChange.Basis = try await change.basis()
+      let kept: [JSONDocument.Member] = (basis.body?["metadata"]?.members ?? []).filter { pair in
+        !typed.contains { $0.name.utf8.elementsEqual(pair.name.utf8) }
+      }
+      fields.removeAll { $0.0 == "metadata" }
+      fields.append(("metadata", .object(kept + typed.filter { $0.value != "" })))
+      version = basis.version
+    }
+    try await change.make(fields, amounts: limits.amounts, version: version)
+  }
 }
 
 /// The command `syncpay accounts block`.

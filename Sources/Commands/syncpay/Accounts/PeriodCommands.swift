@@ -78,6 +78,7 @@ extension Reader {
       balance.depth = given("depth").flatMap { Int($0) }
       balance.currency = given("currency")
       balance.pattern = given("pattern")
+      balance.names = page["filter"]?["accounts"]?.elements?.compactMap(\.text) ?? []
       balance.prefixes =
         page["filter"]?["prefixes"]?.elements?.compactMap(\.text) ?? [given("prefix") ?? ""]
       if let id = page["closed_by"]?["transaction_id"]?.text {
@@ -156,34 +157,12 @@ struct PeriodClose: OperatorCommand {
     guard !yes, !operation.dryRun, let shown = try await askForConfirmation() else {
       return try await close(unchangedSince: unchangedSince)
     }
-    // Read the feature level first, because the ledger can only check figures from after it was
-    // raised.
-    let (level, present) = try await operation.nodes.read { reader in
-      (
-        try await reader.get("/v1/members")["feature_level"]?.integer ?? 0,
-        try await figures(of: shown.period, reader)
-      )
-    }
+    let present = try await operation.nodes.read { try await figures(of: shown.period, $0) }
     guard present.rows == shown.rows, present.zone == shown.zone else {
       show(present)
       throw CommandFailure(.refused, "the figures have changed meanwhile. Nothing was closed.")
     }
-    guard level < FeatureLevel.checkedClosings else {
-      return try await close(unchangedSince: min(unchangedSince ?? .max, present.sequence))
-    }
-    // The check would raise the level, after which no node could return to its earlier version.
-    try await close(unchangedSince: unchangedSince)
-    let closed: TrialBalance? = try? await operation.nodes.read {
-      try await figures(of: shown.period, $0)
-    }
-    guard let closed else {
-      return Terminal.complain("warning: the closed figures could not be read and compared.")
-    }
-    guard closed.rows != shown.rows else { return }
-    show(closed)
-    Terminal.complain(
-      "warning: the figures changed just before the closing. The figures shown now are the "
-        + "ones that were closed.")
+    try await close(unchangedSince: min(unchangedSince ?? .max, present.sequence))
   }
 
   private func close(unchangedSince sequence: UInt64?) async throws {

@@ -29,9 +29,8 @@ extension NodeOptions {
       return (answer, tries)
     case .refused(let answer):
       if format == .json { Terminal.line(answer.text.printable) }
-      // These refusals come before the node looks the id up, and so does a limit before 1.4.0.
-      let isOldLimit = !answer.isMarked && answer.body?["code"] == "amount_too_large"
-      let isUnchecked = !isNew && ([401, 403, 413].contains(answer.status) || isOldLimit)
+      // These refusals come before the node looks the id up.
+      let isUnchecked = !isNew && [401, 403, 413].contains(answer.status)
       throw CommandFailure(
         .refused,
         "\(id) was " + (await verdict(answer, of: request))

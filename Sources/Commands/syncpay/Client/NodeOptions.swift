@@ -76,17 +76,24 @@ struct NodeOptions: ParsableArguments {
     try await makeClient().closing(after: body)
   }
 
-  /// A client for the nodes, which the caller closes. `keyFile` has the API key.
-  func makeClient(keyFile: String? = nil) throws -> NodeClient {
-    let files = ClientTLSFiles(
+  private var tlsFiles: ClientTLSFiles {
+    ClientTLSFiles(
       authorities: authorities ?? Self.environment("SYNCPAY_CA"),
       certificate: certificate ?? Self.environment("SYNCPAY_CERT"),
       key: key ?? Self.environment("SYNCPAY_KEY"))
+  }
+
+  /// A client for the nodes, which the caller closes. `keyFile` has the API key.
+  func makeClient(keyFile: String? = nil) throws -> NodeClient {
+    let typed: String =
+      urls.isEmpty ? Self.environment("SYNCPAY_NODES") ?? "" : urls.joined(separator: " ")
+    // The files of a cluster state its protocol too.
+    let use = PlainKeyUse(
+      seeds: try addresses(hasKeyFile: keyFile != nil),
+      isStated: urls.isEmpty && cluster != nil || typed.contains("http://"))
     // Not an option: the arguments of a process are visible to all users of its host.
-    // Members that were found through a node with HTTPS may have announced plain HTTP.
-    let isSecret = try addresses().contains { $0.url.hasPrefix("https:") }
     let apiKey = try keyFile.map(Files.settings) ?? Self.environment("SYNCPAY_API_KEY")
-    return try NodeClient(tls: files, apiKey: apiKey, isKeySecret: isSecret)
+    return try NodeClient(tls: tlsFiles, apiKey: apiKey, plainKeyUse: use)
   }
 
   /// The value of an environment variable; nil if it is absent or empty.
@@ -103,23 +110,24 @@ struct NodeOptions: ParsableArguments {
 
   /// The nodes that this command contacts, from the first source given, in the documented order.
   func addresses(
-    environment: [String: String] = ProcessInfo.processInfo.environment
+    hasKeyFile: Bool = false, environment: [String: String] = ProcessInfo.processInfo.environment
   ) throws(CommandFailure) -> [NodeAddress] {
-    if !urls.isEmpty { return try Self.addresses(urls, source: "--node") }
+    let hasKey: Bool = hasKeyFile || environment["SYNCPAY_API_KEY"]?.isEmpty == false
+    if !urls.isEmpty { return try addresses(urls, source: "--node", hasKey: hasKey) }
     if let cluster { return try NodeFile.all(in: cluster).map(\.address) }
     if let listed = environment["SYNCPAY_NODES"], !listed.isEmpty {
       let urls = listed.split { $0 == "," || $0 == " " }.map(String.init)
-      return try Self.addresses(urls, source: "SYNCPAY_NODES")
+      return try addresses(urls, source: "SYNCPAY_NODES", hasKey: hasKey)
     }
     return Self.defaultURLs.map { NodeAddress(url: $0) }
   }
 
-  private static func addresses(
-    _ urls: [String], source: String
+  private func addresses(
+    _ urls: [String], source: String, hasKey: Bool
   ) throws(CommandFailure) -> [NodeAddress] {
     var addresses: [NodeAddress] = []
     for url in urls {
-      guard let address = NodeAddress(typed: url) else {
+      guard let address = NodeAddress(seed: url, tls: tlsFiles, hasKey: hasKey) else {
         // A password with a space or a comma is split among several.
         let url = urls.contains { $0.contains("@") } && !url.contains("@") ? "…" : url
         throw CommandFailure(

@@ -13,9 +13,9 @@ struct AccessCommand: AsyncParsableCommand {
       example: "syncpay access set shop pay=shop/",
       """
       A principal is the name that a client authenticates as, with its certificate or its API key \
-      ('syncpay keys'). Anything that no rule allows is denied. Nodes use the rules if \
-      http.authentication is optional or required. The first rules are set through a node's \
-      administration socket: --node unix:PATH.
+      ('syncpay keys'). Anything that no rule allows is denied. Once a principal exists, nodes \
+      require credentials, unless http.authentication says otherwise. The first one comes from \
+      'syncpay cluster init', or through a node's administration socket: --node unix:PATH.
 
       Exit codes: 0 done; 1 refused, with the cluster's reason; 2 no node could be reached, or it \
       is not known whether the request was carried out; 64 invalid command line.
@@ -50,9 +50,9 @@ struct AccessSet: OperatorCommand {
       example: "syncpay access set shop pay=shop/ read:balance=shop/",
       """
       A rule is a role: pay, read:balance, read:events, accounts, open, capture, annotate, force, \
-      audit, backup, operate, member, policy, access. The first seven may be limited to accounts: \
-      pay=shop/ allows payments from all accounts that begin with 'shop/'. Without rules, the \
-      principal and its API keys are removed.
+      audit, backup, operate, member, policy, access, metrics. The first seven may be limited to \
+      accounts: pay=shop allows payments from 'shop' and from all accounts that begin with \
+      'shop/', but not from 'shop2'. Without rules, the principal and its API keys are removed.
       """,
       page: "Security"))
 
@@ -72,7 +72,12 @@ struct AccessSet: OperatorCommand {
         "rules": .array(rules.map { .string($0) }),
       ])
     let what = rules.isEmpty ? "nothing" : rules.joined(separator: ", ")
+    let before: JSONDocument? = try? await nodes.operate { try await $0.look("/v1/access") }
     try await nodes.carryOut(request, "\(principal) may \(what)".printable)
+    guard before?["principals"]?.elements?.isEmpty == true, !rules.isEmpty else { return }
+    Terminal.complain(
+      "note: this is the first principal. From now on authentication is required at every node "
+        + "that does not set http.authentication, so give each client a key: syncpay keys create")
   }
 }
 

@@ -60,16 +60,12 @@ struct BalanceCommand: OperatorCommand {
   private func all(_ reader: Reader) async throws -> [LedgerRow] {
     var (rows, cursor) = ([LedgerRow](), String?.none)
     repeat {
-      let answer = try await reader.answer(
+      let page = try await reader.get(
         "/v1/accounts",
         [
           ("currency", currency), ("cursor", cursor), ("limit", "\(TransactionPage.limitMax)"),
           ("consistency", consistency.rawValue),
-        ], or: [404])
-      // Nodes before 1.2.0 have neither this route nor holds.
-      guard answer.isSuccess, let page = answer.body else {
-        return try await reader.ledger(account: nil, consistency).filter(isWanted)
-      }
+        ])
       rows += LedgerRow.all(in: page)
       cursor = try TransactionPage(page).cursor(after: cursor)
     } while cursor != nil

@@ -3,6 +3,7 @@ import SyncpayClient
 import ArgumentParser
 import ClusterKit
 import CommandKit
+import LedgerRecords
 import Glibc
 import HostFiles
 import PlainText
@@ -12,11 +13,12 @@ import SegmentLog
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
-    abstract: "Run a cluster on this machine.",
+    abstract: "Run a cluster on this machine, or prepare one for several hosts.",
     discussion: Help.text(
       example: "syncpay cluster start --strict",
       """
-      Runs one process for each file node*.json of --configs. Each node has a pid file and a log \
+      'init' writes the settings and secrets of a secure cluster. The other commands run one \
+      process for each file node*.json of --configs. Each node has a pid file and a log \
       in --directory (run/node1.pid, run/node1.log). Its data directory is set in its file, \
       relative to the directory in which the command is run.
 
@@ -30,7 +32,8 @@ struct ClusterCommand: AsyncParsableCommand {
       """,
       page: "Start"),
     subcommands: [
-      ClusterStart.self, ClusterStop.self, ClusterStatus.self, ClusterRestart.self,
+      ClusterInit.self, ClusterStart.self, ClusterStop.self, ClusterStatus.self,
+      ClusterRestart.self,
       ClusterKill.self, ClusterFinalize.self,
     ],
     defaultSubcommand: ClusterStatus.self)
@@ -160,7 +163,7 @@ struct ClusterStart: OperatorCommand {
           let reports = try await cluster.waitUntilReady(
             started, needsLeader: only == nil, client: client, within: options.waitDuration)
           if strict {
-            _ = try await PolicyStrict.set(
+            _ = try await AccountRules.strict.set(
               with: OperatorClient(
                 client: client, nodes: chosen.map(\.address), timeout: options.waitDuration))
           }

@@ -1,6 +1,7 @@
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
+import LedgerRecords
 import ClusterKit
 import Telemetry
 import PlainText
@@ -153,9 +154,19 @@ extension ExaminedNode {
       timeServers = (shown["sources"]?.elements ?? []).filter { $0["kind"]?.text == "time_server" }
         .compactMap { $0["name"]?.text }
     }
+    let own: JSONDocument? = report.status?["members"]?.elements?.first { $0["name"]?.text == name }
+    if let level = report.status?["feature_level"]?.integer {
+      hasEarlierLevel = level < own?["feature_level"]?.integer ?? 0
+    }
     // The status lists only the rules that were set.
     if let policy = report.status?["policy"] {
-      lenientRules = PolicyStrict.keys.filter { policy[$0]?.text != "no" }
+      let names: [String] = AccountRules.keys.map(\.name)
+      lenientRules = names.filter { policy[$0]?.text ?? "yes" == "yes" }
+      hasUnchosenRule = names.contains { policy[$0] == nil }
+    }
+    if let access = await get("/v1/findings")?.body?["access"] {
+      hasPrincipals = access["has_principals"]?.bool == true
+      idlePermissions = access["idle_permissions"]?.elements?.compactMap(\.text) ?? []
     }
     guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
     func text(_ key: String) -> String { http[key]?.text ?? "" }
@@ -164,6 +175,7 @@ extension ExaminedNode {
       open.publicAddress = "\(text("host")):\(text("port"))"
     }
     open.needsCredentials = text("authentication") == "required" || text("client_ca") != ""
+    open.authentication = text("authentication")
     open.hasPlainClients = text("certificate") == "" || http["insecure"]?.bool == true
     open.hasPlainPeers = settings["peer"]?["insecure"]?.bool == true
     exposure = open

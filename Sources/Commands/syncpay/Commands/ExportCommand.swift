@@ -1,6 +1,7 @@
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
+import Books
 import Bytes
 import CommandKit
 import LedgerRecords
@@ -22,8 +23,8 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
       example: "syncpay export --account alice --from 2026-12-01 > december.csv",
       """
       Writes the applied payments to standard output, oldest first, with the columns that 'pay \
-      --file' reads, and the time, sequence and node of each. It includes every payment that was \
-      acknowledged before the command started.
+      --file' reads, and the time, sequence and node of each. Every row has the day on which it is \
+      booked. It includes every payment that was acknowledged before the command started.
 
       If it ends early, it prints the cursor that continues it. --timeout is the limit for each \
       page.
@@ -43,7 +44,7 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
   @Flag(help: "In CSV, do not escape cells that begin with = + - or @.")
   var rawText = false
 
-  @Flag(help: "Add a 'value_date' column.")
+  @Flag(help: ArgumentHelp("Write the column 'value_date', as without it.", visibility: .hidden))
   var dates = false
 
   @Flag(help: "In CSV, add a 'force' column.")
@@ -71,25 +72,29 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
 
   /// `reached` is called with the cursor after each page.
   private func export(_ reached: (String?) -> Void) async throws {
-    var (count, datedCount, forcedCount, ids) = (0, 0, 0, ExportIDs())
-    func write(_ rows: [ExportRow]) {
+    var count = 0
+    var forcedCount = 0
+    var ids = ExportIDs()
+    var calendar = BookCalendar()
+    func write(_ rows: [ExportRow]) throws {
       var lines: [UInt8] = []
       // Balancing may have moved nothing, and no file can pay that.
       for var row in rows where row.movesMoney {
         row.distinguish(from: &ids)
+        try row.setDate(by: calendar)
         row.append(
-          as: output, guardsFormulas: !rawText, hasDates: dates, hasForce: forceColumn, to: &lines)
+          as: output, guardsFormulas: !rawText, hasForce: forceColumn, to: &lines)
         if row.isForced { forcedCount += 1 }
-        if row.isDated { datedCount += 1 }
         count += 1
       }
       Terminal.data(lines: lines)
       Terminal.progress("\(count) payments")
     }
     try await nodes.read { reader in
+      calendar = try await BookCalendar.current(asking: reader)
       if output == .csv, cursor == nil {
         Terminal.data(
-          ExportRow.columns.dropLast(dates ? 0 : 1).joined(separator: ",")
+          ExportRow.columns.joined(separator: ",")
             + (forceColumn ? ",force" : ""))
       }
       if try await exportFeed(reader, write, reached) { return }
@@ -102,7 +107,7 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
               ("limit", String(TransactionPage.limitMax)), ("cursor", next), ("order", "asc"),
               ("consistency", Consistency.linearizable.rawValue),
             ]))
-        write(page.transactions.map(ExportRow.init))
+        try write(page.transactions.map(ExportRow.init))
         next = try page.cursor(after: next)
         reached(next)
       } while next != nil
@@ -112,19 +117,12 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
     if output == .csv, !forceColumn, forcedCount > 0 {
       Terminal.note("warning: \(forcedCount) of them were forced; --force-column shows which.")
     }
-    if !dates, datedCount > 0 {
-      Terminal.note("warning: the value dates of \(datedCount) are omitted; --dates adds them.")
-    } else if dates, datedCount < count {
-      Terminal.note(
-        "warning: \(count - datedCount) have no value date. If you import this file, they "
-          + "are booked on the day of the import.")
-    }
   }
 
   /// Exports all payments from the feed. Returns false, and writes nothing, if the list of payments
-  /// must do it: that has the filters and their indexes, and earlier versions have no feed.
+  /// must do it: that has the filters and their indexes.
   private func exportFeed(
-    _ reader: Reader, _ write: ([ExportRow]) -> Void, _ reached: (String?) -> Void
+    _ reader: Reader, _ write: ([ExportRow]) throws -> Void, _ reached: (String?) -> Void
   ) async throws -> Bool {
     guard filter.query.allSatisfy({ $0.1 == nil }),
       let after = cursor.map({ $0.hasPrefix("e") ? EventPosition(String($0.dropFirst())) : nil })
@@ -133,13 +131,9 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
     let client = LedgerClient(reader.client, seeds: reader.nodes, timeout: reader.timeout)
     var feed = client.events(types: ["payment", "capture", "refund", "group"])
     feed.query += [("entries", "false"), ("limit", "10000")]
-    let end: EventPosition
-    do { end = try await feed.end() } catch {
-      guard case .refused(404, _, _) = error, cursor == nil else { throw error }
-      return false
-    }
+    let end: EventPosition = try await feed.end()
     try await feed.read(after: after, through: end) { page in
-      write(try page.events.flatMap { try ExportRow.all(ofEvent: $0) })
+      try write(page.events.flatMap { try ExportRow.all(ofEvent: $0) })
       reached(page.position.sequence < end.sequence ? "e\(page.position)" : nil)
     }
     return true

@@ -25,6 +25,10 @@ struct PKICommand: AsyncParsableCommand {
       page: "Security"),
     subcommands: [PKIInit.self, PKIIssue.self, PKIRenew.self, PKIShow.self])
 
+  /// The usual validity of authorities, and of the certificates that they issue.
+  static let authorityDays: Int = 3650
+  static let nodeDays: Int = 365
+
   /// The present second, since 1970.
   static var now: Int64 { Int64(time(nil)) }
 
@@ -87,7 +91,7 @@ struct PKIInit: OperatorCommand {
   var cluster = "syncpay"
 
   @Option(help: "For how many days the CAs are valid.")
-  var days = 3650
+  var days = PKICommand.authorityDays
 
   func validate() throws {
     try PKICommand.checkDays(days)
@@ -175,7 +179,7 @@ struct PKIIssue: OperatorCommand {
   var hosts: [String] = []
 
   @Option(help: "For how many days the certificates are valid.")
-  var days = 365
+  var days = PKICommand.nodeDays
 
   func validate() throws {
     try PKICommand.checkDays(days)
@@ -214,7 +218,7 @@ struct PKIRenew: OperatorCommand {
   @OptionGroup var holder: CertificateHolder
 
   @Option(help: "For how many days the new certificates are valid.")
-  var days = 365
+  var days = PKICommand.nodeDays
 
   func validate() throws { try PKICommand.checkDays(days) }
 

@@ -18,7 +18,8 @@ struct PayCommand: OperatorCommand {
       payment is made only once. The amount is sent exactly as typed.
 
       --file takes CSV, JSON or ISO 20022 pain.001. The whole file is checked first, and nothing \
-      is paid if anything is ambiguous. After an interruption, run the same command again: no \
+      is paid if anything is ambiguous, or if a column with values is not read. --date is then \
+      the value date of rows without one. After an interruption, run the same command again: no \
       payment is made twice. --timeout then applies to each request. For the history of another \
       ledger, use 'syncpay import'.
 
@@ -83,7 +84,7 @@ struct PayCommand: OperatorCommand {
     currency = currency.map { NameText.trimmed($0).uppercased() }
     guard file == nil else {
       guard [receiver, amount, id, reference].allSatisfy({ $0 == nil }), balancing == nil,
-        metadata.isEmpty, date.date == nil, !force.force
+        metadata.isEmpty, !force.force
       else {
         throw ValidationError("--file cannot be combined with the options of a single payment.")
       }
@@ -125,9 +126,13 @@ struct PayCommand: OperatorCommand {
   func perform() async throws {
     if let file {
       if let sender { TypedFields.warn(ofName: sender) }
-      var reading = try fileOptions.reading()
+      var reading: ReadingOptions = try fileOptions.file.reading(
+        file, idPrefix: fileOptions.idPrefix,
+        Layout.settings([
+          "from": [sender], "currency": [currency], "decimal-mark": [decimalMark?.rawValue],
+        ]))
+      reading.date = date.date
       await reading.useTime(of: nodes)
-      (reading.sender, reading.currency, reading.decimalMark) = (sender, currency, decimalMark)
       return try await PayFile(path: file, options: fileOptions, reading: reading, nodes: nodes)
         .run()
     }

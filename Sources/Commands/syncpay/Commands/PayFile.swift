@@ -42,7 +42,7 @@ struct PayFile: Sendable {
 
   func run() async throws {
     do { try await readAndPay() } catch let fault as FileFault {
-      throw CommandFailure(.usage, fault.message + " Nothing was paid.")
+      throw CommandFailure(.usage, fault.text(outcome: "Nothing was paid."))
     }
   }
 
@@ -52,9 +52,10 @@ struct PayFile: Sendable {
     try copy?.requirePossible(host.input)
     let input = try options.needsWholeFile || host.isPipeOfXML() ? try host.whole() : host.input
     var (file, reading) = try await read(input)
-    if file.isCreditTransfer, copy.take() != nil {
-      Terminal.note("A pain.001 has its own ids, so no copy is written.")
+    if file.isCreditTransfer || file.options.isProposal, copy.take() != nil {
+      Terminal.note("The file has its own ids, so no copy is written.")
     }
+    try options.file.saveLayout(of: file)
     if !input.isPipe { file.survey.warn() }
     if options.dryRun {
       try await showDryRun(of: &file)
@@ -72,13 +73,13 @@ struct PayFile: Sendable {
       let view = try await nodes.reachOne(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
       let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+      // No copy is written of a file that is refused.
+      let sender = try await FileSender(for: &file, options.file, reader)
       if let copy {
         try await copy.write(&file, reading, asking: reader)
         host = try HostInput(copy.target)
         file = try PaymentFile(onHost: host.input, reading.ofCopy)
       }
-      var sender = FileSender(reader, hasDates: file.hasDates)
-      if file.isCreditTransfer { try await sender.check(transfers: &file) }
       return try await pay(&file, of: input.isPipe ? nil : host.byteCount ?? 0, sender)
     }
     if input.isPipe {
@@ -103,12 +104,11 @@ struct PayFile: Sendable {
         guard !view.nodes.isEmpty else { throw CommandFailure(.unreachable, "no node responded.") }
         let reader: Reader = Reader(
           client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
-        var sender: FileSender = FileSender(reader, hasDates: file.hasDates)
-        if file.isCreditTransfer { try await sender.check(transfers: &file) }
+        let sender = try await FileSender(for: &file, options.file, reader)
         return try await FileCheck(&file, sender, purpose: .payment).findings
       }
-    } catch {
-      failure = (error as? CommandFailure)?.message ?? (error as? FileFault)?.message ?? "\(error)"
+    } catch let error where !(error is FileFault) {
+      failure = (error as? CommandFailure)?.message ?? "\(error)"
     }
     try file.rewind()
     try file.showDryRun(nodes.format, ledger: findings?.json)
@@ -145,7 +145,7 @@ struct PayFile: Sendable {
         + " When that is corrected, run the same command again: no payment is made twice."
       throw CommandFailure(
         tally.hasDoubt ? .unreachable : fault.reason,
-        fault.message + (tally.total > 0 ? advice : ""))
+        fault.message + (tally.total > 0 && !fault.message.contains("\n") ? advice : ""))
     }
     guard tally.undecided == 0 else {
       throw CommandFailure(
@@ -228,7 +228,7 @@ struct PayFile: Sendable {
   ) -> [ReadPayment] {
     let countMax: Int = size?.count ?? BatchSize.countMax
     do { return try file.next(countMax: countMax, byteCountMax: BatchSize.byteCountMax) } catch {
-      fault = CommandFailure(.usage, error.message)
+      fault = CommandFailure(.usage, error.text(outcome: "The rest was not paid."))
       return []
     }
   }

@@ -20,7 +20,9 @@ struct PolicyCommand: AsyncParsableCommand {
       is not known whether the request was carried out; 64 invalid command line.
       """,
       page: "Configuration"),
-    subcommands: [PolicyGet.self, PolicySet.self, PolicyStrict.self],
+    subcommands: [
+      PolicyGet.self, PolicySet.self, PolicySafe.self, PolicyStrict.self, PolicyLenient.self,
+    ],
     defaultSubcommand: PolicyGet.self)
 }
 
@@ -112,75 +114,5 @@ struct PolicySet: OperatorCommand {
     if key == PolicyKey.overdraft.name, ["no", "0"].contains(value) {
       await nodes.warnOfOverdrafts()
     }
-  }
-}
-
-/// `syncpay policy strict`.
-struct PolicyStrict: OperatorCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "strict",
-    abstract: "Require that accounts are opened, and forbid overdrafts.",
-    discussion: Help.text(
-      example: "syncpay policy strict",
-      """
-      Sets accounts.open and accounts.overdraft to no. A mistyped name or a forgotten currency is \
-      then rejected as unknown_account. An account that may be negative, such as that of a bank, \
-      needs a floor of its own: syncpay accounts set bank --floor unlimited
-      """,
-      page: "Configuration"))
-  static let keys = PolicyKey.strict.map(\.name)
-
-  @OptionGroup var nodes: NodeOptions
-
-  /// Sets the rules, and returns the last answer.
-  static func set(with client: OperatorClient) async throws -> JSONDocument {
-    var answer = JSONDocument.null
-    for key in keys {
-      answer = try await client.send(.post("/v1/policy", ["key": .string(key), "value": "no"]))
-    }
-    return answer
-  }
-
-  func perform() async throws {
-    nodes.show(
-      done: try await nodes.operate(Self.set), Self.keys.joined(separator: " and ") + " are no")
-    await nodes.warnOfOverdrafts()
-  }
-}
-
-extension NodeOptions {
-  /// Names the negative accounts without a floor, which cannot pay once overdrafts are forbidden.
-  fileprivate func warnOfOverdrafts() async {
-    var (first, count): ([String], Int) = ([], 0)
-    do {
-      try await read { reader in
-        try await reader.forEachPage(of: "accounts", at: "/v1/accounts", [("limit", "1000")]) {
-          page in
-          for account in page
-          where account["floor"] == .null && account["available"]?.text?.first == "-" {
-            count += 1
-            let texts: [String] = ["account", "available", "currency"].map {
-              account[$0]?.text ?? ""
-            }
-            if first.count < 100 { first.append("  " + texts.joined(separator: "  ").printable) }
-          }
-          return true
-        }
-      }
-    } catch {
-      let reason: String = (error as? CommandFailure)?.message ?? "\(error)"
-      return Terminal.complain(
-        "warning: negative accounts without a floor can no longer pay. They cannot be listed:"
-          + " \(reason)"
-      )
-    }
-    guard count > 0 else { return }
-    Terminal.complain("warning: these negative accounts have no floor, so they can no longer pay:")
-    first.forEach(Terminal.note)
-    if count > first.count {
-      Terminal.note("  … and \(ReportText.grouped(count - first.count)) more")
-    }
-    Terminal.note(
-      "To let one pay again: syncpay accounts set NAME --currency CODE --floor unlimited")
   }
 }

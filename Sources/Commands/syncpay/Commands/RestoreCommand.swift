@@ -23,9 +23,9 @@ struct RestoreCommand: OperatorCommand {
       example:
         "syncpay restore backups/monday --data run/node1/data --number 1 --policy trusted.txt",
       """
-      The data directory is called DATA.partial until the whole copy is verified. Pass your own \
-      trust policy with --policy, because whoever changed the backup could have replaced the keys \
-      in it.
+      The data directory is called DATA.partial until the whole copy is verified. Whoever changed \
+      the backup could have replaced the keys in it, so it is checked against your own --policy, \
+      or against a --key that has signed its last checkpoint.
 
       A running cluster accepts the node only with its private key (--key), or as a new member \
       (--join). To restore a whole cluster, restore every member from the same backup, and start \
@@ -33,8 +33,8 @@ struct RestoreCommand: OperatorCommand {
       and DATA/left-out.jsonl lists them.
 
       Exit codes: 0 restored; 1 the backup is unfinished, changed or does not match what was \
-      signed, or needs 'syncpay upgrade' first or --reopen-periods; 2 the object store does not \
-      respond; 9 a newer version wrote it; 64 invalid command line.
+      signed, or needs 'syncpay upgrade' first, --reopen-periods or --revive-access; 2 the \
+      object store does not respond; 9 a newer version wrote it; 64 invalid command line.
       """,
       page: "Backups"))
 
@@ -74,6 +74,12 @@ struct RestoreCommand: OperatorCommand {
   @Flag(help: "With --until: allow the restore to reopen closed periods.")
   var reopenPeriods = false
 
+  @Flag(help: "With --until: allow the restore to revive revoked keys and permissions.")
+  var reviveAccess: Bool = false
+
+  @Flag(help: "Trust the keys in the backup, and so everybody who could write to it.")
+  var trustBackup: Bool = false
+
   @Option(
     help: ArgumentHelp(
       "How long to keep retrying while the object store is unreachable.", valueName: "seconds"))
@@ -98,11 +104,17 @@ struct RestoreCommand: OperatorCommand {
     guard until != nil || !reopenPeriods else {
       throw ValidationError("--reopen-periods needs --until.")
     }
-    guard policy != nil || !BucketURL.isMeant(by: backup) else {
+    guard until != nil || !reviveAccess else {
+      throw ValidationError("--revive-access needs --until.")
+    }
+    guard policy != nil || key != nil || trustBackup else {
       throw ValidationError(
-        "A bucket needs --policy: your own copy of GET /v1/trust-policy. If you have none, "
-          + "and trust all who can write to the bucket, specify its URL with /trust-policy at "
-          + "the end.")
+        "A restore needs --policy with your own copy of GET /v1/trust-policy, or the node's --key. "
+          + "If you have neither, and trust all who could write to the backup, pass --trust-backup."
+      )
+    }
+    guard policy == nil || !trustBackup else {
+      throw ValidationError("--trust-backup cannot be combined with --policy.")
     }
     guard !BucketURL.isMeant(by: data) else {
       throw ValidationError("--data must be a local directory.")
@@ -115,6 +127,7 @@ struct RestoreCommand: OperatorCommand {
     var history =
       BucketURL.isMeant(by: backup) ? try attached.attach(backup, allowsDamage: true) : nil
     if history == nil { try BucketHistory.requireNoDownload(at: backup) }
+    FileModes.follow(source: backup)
     try requireEnd(of: history)
     if let history, try BucketURL(backup) == history.fixedURL {
       throw CommandFailure(
@@ -177,7 +190,7 @@ struct RestoreCommand: OperatorCommand {
       history.map { .bucket($0) } ?? .directory(StateFolder(inBackup: backup))
     let seed: [UInt8] = (0..<NoteSigner.seedByteCount).map { _ in random.next() }
     return try RestoredDirectory(
-      backup, at: data, number: number, policyPath: policy, keyPath: key,
+      backup, at: data, number: number, policyPath: policy, keyPath: key, trustsBackup: trustBackup,
       newDirectoryID: UInt64.random(in: 1 ... .max, using: &random),
       stop: stop(in: history, attached),
       isBucket: history != nil, state: withState ? state : nil, joiningSeed: join ? seed : nil,
@@ -188,7 +201,8 @@ struct RestoreCommand: OperatorCommand {
   private func stop(in history: BucketHistory?, _ attached: AttachedBackups) -> RestoreStop? {
     guard let until else { return nil }
     return RestoreStop(
-      until, reopensPeriods: reopenPeriods, damage: history?.damage?.description,
+      until, reopensPeriods: reopenPeriods, revivesAccess: reviveAccess,
+      damage: history?.damage?.description,
       search: history.map { own in { try attached.checkpoint(of: own, through: $0) } })
   }
 
@@ -250,7 +264,7 @@ struct RestoreCommand: OperatorCommand {
       "The last event is from \(lastText), \(Self.span(abs(age)))"
         + (age < 0 ? " ahead of this host's clock." : " ago."))
     for line in restored.leftOut?.lines(file: file) ?? [] { Terminal.line(line) }
-    if policy == nil {
+    if trustBackup {
       Terminal.note(
         "The keys in the backup were trusted; specify your own copy of the keys with --policy.")
     }
@@ -264,6 +278,7 @@ extension LeftOut {
       "file": .string(file), "unread": unread.map(JSONDocument.string) ?? .null,
       "closings": .array(
         closings.map { ["transaction_id": .string($0.id), "through": .string($0.through)] }),
+      "revived_access": .array(revivedAccess.map(JSONDocument.string)),
     ]
   }
 
@@ -275,6 +290,7 @@ extension LeftOut {
       + "all of them."
     return [operationCount == 0 ? "Omitted: no operation." : operations]
       + closings.map { "Reopened: the days that \($0.id) had closed, through \($0.through)." }
+      + revivedAccess.map { "Revived: \($0).".printable }
       + (unread.map { ["More may be omitted, because the rest cannot be read. \($0)"] } ?? [])
   }
 }

@@ -59,6 +59,12 @@ struct StatusCommand: OperatorCommand {
     let serving = asked.filter(\.isServing).count
     let paying = asked.filter(\.isReady).map(\.name.printable).joined(separator: ", ")
     guard serving * 2 > voters.count else {
+      guard view.denyingCount == 0 else {
+        throw CommandFailure(
+          .refused,
+          "no majority can be confirmed without credentials for the other members; set "
+            + "SYNCPAY_API_KEY.")
+      }
       let lack =
         asked.count * 2 > voters.count
         ? "\(serving) of \(voters.count) voters know a leader"
@@ -161,9 +167,7 @@ extension NodeReport {
       return [address.name, "unreachable"] + Array(repeating: "-", count: 9) + [reason]
     }
     let clock = status["clock"]
-    // Versions before 1.3.0 count only payments.
-    let count = ["movement_count", "transaction_count"].compactMap { status[$0] ?? health?[$0] }
-      .first
+    let count: JSONDocument? = status["movement_count"] ?? health?["movement_count"]
     let correction = clock?["correction"]?.nanoseconds ?? status["time_offset"]?.nanoseconds
     return [
       name, role, status["term"]?.text ?? "-", leader ?? "none",

@@ -56,7 +56,7 @@ struct TransactionsCommand: OperatorCommand {
   @OptionGroup var filter: TransactionFilter
 
   @Option(help: "How recent the response must be: local or linearizable.")
-  var consistency: Consistency = .local
+  var consistency: Consistency = .linearizable
 
   @Option(help: "Maximum number of payments.")
   var limit: Int = 50

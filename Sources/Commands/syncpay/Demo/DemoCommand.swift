@@ -85,7 +85,17 @@ struct DemoStage: Sendable {
     let narrator = Narrator()
     try await NodeClient.with(connectionsPerNode: connectionsPerNode) { client in
       let stage = DemoStage(cluster: cluster, client: client, patience: options.waitDuration)
-      guard await stage.reports().contains(where: \.isServing) else {
+      let reports: [NodeReport] = await stage.reports()
+      // A payment can never be removed, and the node on that port may have real books.
+      for (file, report) in zip(cluster.files, reports)
+      where report.isServing && !cluster.hasLaunched(file) {
+        throw CommandFailure(
+          .refused,
+          "the node at \(file.address.url) was not started by 'syncpay cluster start' in this"
+            + " directory, so the demo makes no payment there. 'syncpay demo quick' starts its own."
+        )
+      }
+      guard reports.contains(where: \.isServing) else {
         throw CommandFailure(
           .unreachable, "the cluster is not running; start it with 'syncpay cluster start'.")
       }

@@ -97,6 +97,12 @@ private struct DemoShop {
   func open() async {
     let rule: JSONDocument = ["key": "clock.tolerance_us", "value": "100000"]
     _ = await payer.send(.post("/v1/policy", rule), id: "rule")
+    for (name, floor) in [("bank", "unlimited"), ("shop/sales", "-100"), ("shop/fees", "0")] {
+      let account: JSONDocument = [
+        "account": .string(name), "currency": "EUR", "floor": .string(floor),
+      ]
+      _ = await send("open-\(name)", "/v1/accounts", account)
+    }
     for (number, name) in Self.customers.enumerated() {
       let account: JSONDocument = ["account": .string(name), "currency": "EUR", "floor": "0"]
       _ = await send("open-\(number)", "/v1/accounts", account)

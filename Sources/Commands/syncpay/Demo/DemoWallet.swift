@@ -31,9 +31,14 @@ extension DemoStage {
     {
       ["sender": sender, "receiver": receiver, "amount": amount]
     }
+    let openings: [JSONDocument] = ["bank", "erin", "store", "cafe", "fees"].map { name in
+      [
+        "type": "open_account", "account": .string(name),
+        "floor": name == "bank" ? "unlimited" : "0",
+      ]
+    }
     await step(
-      "wallet", "/v1/accounts", ["account": "erin", "floor": "0"], "applied",
-      "erin has a floor of 0")
+      "wallet", "/v1/groups", ["operations": .array(openings)], "applied", "erin has a floor of 0")
     await step(
       "top-up", "/v1/payments", payment("bank", "erin", "100"), "available 100.00",
       "she tops up 100")

@@ -33,7 +33,7 @@ struct FeedOptions: ParsableArguments {
   func read(keyFile: String? = nil, _ body: (LedgerClient, EventFeed) async throws -> Void)
     async throws
   {
-    let seeds = try nodes.addresses()
+    let seeds = try nodes.addresses(hasKeyFile: keyFile != nil)
     let client = LedgerClient(
       try nodes.makeClient(keyFile: keyFile), seeds: seeds, timeout: nodes.timeoutDuration)
     try await client.closing { try await body($0, $0.events(prefix: prefix, types: types)) }

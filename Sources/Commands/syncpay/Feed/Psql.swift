@@ -1,3 +1,4 @@
+import SyncpayClient
 import TerminalKit
 import Bytes
 import CommandKit
@@ -27,6 +28,8 @@ struct Psql {
   ]
 
   private let url: String
+  /// Whether the server must prove its name, unless the URL or a service file has an `sslmode`.
+  private let demandsTLS: Bool
 
   /// Refuses a URL in which `psql` would take a part of the password for something else, and show
   /// that in its messages.
@@ -41,6 +44,35 @@ struct Psql {
           + " or write %25, %40 and %2F for its %, @ and /.")
     }
     self.url = url
+    demandsTLS = NodeOptions.environment("PGSSLMODE") == nil && !Self.isLocal(url)
+  }
+
+  /// Returns whether all servers that `psql` may try are on loopback or a socket. A service file
+  /// may name any server.
+  private static func isLocal(_ url: String) -> Bool {
+    func decoded(_ text: Substring) -> String {
+      let bytes: [[UInt8]] = text.matches(of: /%(..)|[^%]+/).map { match in
+        match.1.flatMap { [UInt8](hexadecimal: String($0)) } ?? Array(match.0.utf8)
+      }
+      return String(decoding: bytes.joined(), as: UTF8.self)
+    }
+    let afterLogin: Substring = url.firstMatch(of: #/:\/\/(?:[^@\/]*@)?(.*)/#)?.1 ?? ""
+    let authority: Substring = afterLogin.prefix { $0 != "/" && $0 != "?" }
+    let hosts: [String] = authority.split(separator: ",", omittingEmptySubsequences: false).map {
+      decoded($0.hasPrefix("[") ? $0.dropFirst().prefix { $0 != "]" } : $0.prefix { $0 != ":" })
+    }
+    var given: [String: String] = hosts == [""] ? [:] : ["host": hosts.joined(separator: ",")]
+    for pair in afterLogin.drop(while: { $0 != "?" }).dropFirst().split(separator: "&") {
+      given[decoded(pair.prefix { $0 != "=" })] = decoded(pair.drop { $0 != "=" }.dropFirst())
+    }
+    func values(_ name: String) -> [String] {
+      (given[name] ?? NodeOptions.environment("PG" + name.uppercased()) ?? "")
+        .split(separator: ",").map(String.init)
+    }
+    return values("service").isEmpty
+      && (values("host") + values("hostaddr")).allSatisfy {
+        $0.hasPrefix("/") || $0.hasPrefix("@") || NodeAddress(host: $0, port: 0).isLoopback
+      }
   }
 
   /// Quotes any text as an SQL expression.
@@ -64,7 +96,8 @@ struct Psql {
     do {
       result = try await ChildProcess.run(
         "psql", ["-XqAtw", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose", "-d", url],
-        input: Array(whole.utf8), within: .seconds(120))
+        input: Array(whole.utf8), variables: demandsTLS ? ["PGSSLMODE": "verify-full"] : [:],
+        within: .seconds(120))
     } catch {
       throw CommandFailure(.refused, "psql cannot be run; on Debian it is in postgresql-client.")
     }
@@ -83,12 +116,19 @@ struct Psql {
     let causes = result.output.split(separator: "\n").filter { line in
       !["\t", "DETAIL:", "HINT:"].contains(where: line.hasPrefix)
     }
-    let message = (causes.first.map(String.init) ?? "no response in time").replacing(
-      url, with: "--to")
+    let shown =
+      causes.prefix(1) + causes.dropFirst().filter { $0.hasPrefix("connection to server") }
+    let message = (causes.isEmpty ? "no response in time" : shown.joined(separator: "; "))
+      .replacing(
+        url, with: "--to")
     // There is a line for each host.
     guard !causes.isEmpty,
       causes.allSatisfy({ line in Self.lastingCauses.contains { line.contains($0) } })
     else { throw RelayDelay(reason: "PostgreSQL: " + message) }
-    throw Refusal(state: "", message: message)
+    let advice: String =
+      demandsTLS && message.contains(/SSL|certificate/)
+      ? ". A server on another host needs sslmode=verify-full, unless --to states another sslmode."
+        + " Name its CA with sslrootcert=FILE" : ""
+    throw Refusal(state: "", message: message + advice)
   }
 }

@@ -153,10 +153,14 @@ struct Relay<Target: RelayTarget> {
   /// events or entries unnoticed.
   private func rights(of page: EventPage, stored: FeedRights?) throws(CommandFailure) -> FeedRights?
   {
-    guard let rights = page.rights, rights != stored else { return stored }
+    let rights: FeedRights = page.rights
+    guard rights != stored else { return stored }
     func text(_ prefixes: [String]) -> String {
-      prefixes.isEmpty
-        ? "no account" : prefixes == [""] ? "all accounts" : prefixes.joined(separator: ", ")
+      let shown: [String] = prefixes.map {
+        $0.hasSuffix("\n") ? "the account \($0.dropLast())" : $0
+      }
+      return prefixes.isEmpty
+        ? "no account" : prefixes == [""] ? "all accounts" : shown.joined(separator: ", ")
     }
     func text(_ rights: FeedRights) -> String {
       "the events of \(text(rights.events)), and the entries of \(text(rights.entries))"
@@ -167,7 +171,9 @@ struct Relay<Target: RelayTarget> {
         "Up to the stored position it could read \(text(stored)). Restore its permissions, "
           + "or \(target.wayToBeginAnew)"
       } else if !prefix.isEmpty, rights.events != [prefix] {
-        "Give it read:events=\(prefix)"
+        prefix.hasSuffix("/")
+          ? "Give it read:events=\(prefix)"
+          : "A permission covers whole parts, so end --prefix with /"
       } else if target.needsEntries, rights.entries != rights.events {
         "Give it read:balance for the same accounts, or the balances are wrong"
       } else { nil }

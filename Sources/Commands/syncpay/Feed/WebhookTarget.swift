@@ -24,7 +24,6 @@ final class WebhookTarget: RelayTarget {
   /// The cluster and the filters.
   private var feed = ""
   private var cluster = ""
-  private var hasWarnedOfLevel = false
 
   /// The connection settings and secrets that are loaded from files.
   private struct ConnectionSettings {
@@ -68,8 +67,7 @@ final class WebhookTarget: RelayTarget {
   var needsEntries: Bool { false }
 
   var wayToBeginAnew: String {
-    "remove \(options.state) and start over. From feature level 6 on, a webhook-id is only "
-      + "repeated for the same event"
+    "remove \(options.state) and start over. A webhook-id is only repeated for the same event"
   }
 
   func reload() async throws {
@@ -121,11 +119,6 @@ final class WebhookTarget: RelayTarget {
     var reached = start
     var stored = ContinuousClock.now
     var isWhole = true
-    if page.markedIDsAfter == nil, !exchange(&hasWarnedOfLevel, with: true) {
-      Terminal.complain(
-        "warning: until 'syncpay cluster finalize', a webhook-id has only the sequence."
-          + " A cluster that was restored uses such ids again.")
-    }
     let plainThrough = page.markedIDsAfter.map { max($0, start.plainIDsThrough ?? .zero) }
     do {
       for (event, position) in zip(page.events, page.positions) {

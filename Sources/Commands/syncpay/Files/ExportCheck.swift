@@ -35,8 +35,7 @@ struct ExportCheck: Sendable {
     let named = places.compactMap { origin, rows -> ReadPayment? in
       if case .id(let id) = origin { payments[rows[0]].with(id: id) } else { nil }
     }
-    let findings = try await IDDryRun(reader: reader).findings(
-      named.map { $0.operation(hasMetadata: false) })
+    let findings = try await IDDryRun(reader: reader).findings(of: named)
     for (payment, finding) in zip(named, findings) {
       if case .other = finding { continue }
       places[.id(payment.id)] = nil
@@ -47,10 +46,17 @@ struct ExportCheck: Sendable {
   /// Among the rows whose ids the ledger has with other contents, finds those that are exports of
   /// those very operations, such as captures and refunds.
   func made(among reused: [Int], in payments: [ReadPayment]) async throws -> [Int] {
-    let places = Dictionary(grouping: reused) { Origin.id(payments[$0].id) }
-    return try await outcomes(of: places, in: payments).compactMap { place, outcome in
-      if case .made = outcome { place } else { nil }
-    }
+    // An export has a date for each row, also if its payment had no value date.
+    let findings = try await IDDryRun(reader: reader).findings(
+      of: reused.map { payments[$0].undated })
+    var undated: Set<Int> = []
+    for case (let place, .same(.made)) in zip(reused, findings) { undated.insert(place) }
+    let rest: [Int] = reused.filter { !undated.contains($0) }
+    let places = Dictionary(grouping: rest) { Origin.id(payments[$0].id) }
+    return try await undated
+      + outcomes(of: places, in: payments).compactMap { place, outcome in
+        if case .made = outcome { place } else { nil }
+      }
   }
 
   private func outcomes(of places: [Origin: [Int]], in payments: [ReadPayment]) async throws

@@ -1,12 +1,14 @@
 import SyncpayClient
+import Books
+import Bytes
 import LedgerRecords
 import PaymentFiles
 import PlainText
+import TerminalKit
 
 /// One movement of money in an export.
 struct ExportRow {
-  /// The names of the columns. Released programs may count them, so the last one is written only
-  /// on request.
+  /// The names of the columns.
   static let columns = PaymentFile.columns + PaymentFile.addedColumns + [PaymentFile.dateField]
   /// For each column its value, and whether JSON has it as a number.
   private static let values: [(path: any KeyPath<ExportRow, String> & Sendable, isNumber: Bool)] =
@@ -32,8 +34,6 @@ struct ExportRow {
   private var valueDate = ""
   private var isMember = false
   private(set) var isForced: Bool = false
-
-  var isDated: Bool { !valueDate.isEmpty }
 
   var movesMoney: Bool {
     amount.utf8.contains { $0 > 48 } && ["payment", "capture", "refund"].contains(type)
@@ -67,6 +67,16 @@ struct ExportRow {
   /// Gives the row an id that no earlier row has.
   mutating func distinguish(from ids: inout ExportIDs) { id = ids.distinct(id, sequence: sequence) }
 
+  /// Gives a row without a value date the day on which the books have it.
+  mutating func setDate(by calendar: BookCalendar) throws(CommandFailure) {
+    guard valueDate.isEmpty else { return }
+    guard let sequence = UInt64(sequence), let time = JSONDocument.number(seconds).nanoseconds
+    else {
+      throw CommandFailure(.refused, "the node's response has no time for \(id).")
+    }
+    valueDate = calendar.day(of: EventSequence(sequence), time: time, valueDate: nil).description
+  }
+
   /// Returns whether a payment of a file is this row.
   func isMade(as payment: ReadPayment) -> Bool {
     [id, ExportIDs.second(id, sequence: sequence)].contains(payment[.transactionID])
@@ -77,10 +87,10 @@ struct ExportRow {
 
   /// Appends the row as one line.
   func append(
-    as form: FileForm, guardsFormulas: Bool, hasDates: Bool, hasForce: Bool, to bytes: inout [UInt8]
+    as form: FileForm, guardsFormulas: Bool, hasForce: Bool, to bytes: inout [UInt8]
   ) {
     guard form == .ndjson else {
-      for value in Self.values.dropLast(hasDates ? 0 : 1) {
+      for value in Self.values {
         Escaping.appendCSV(self[keyPath: value.path], guardsFormula: guardsFormulas, to: &bytes)
         bytes.append(UInt8(ascii: ","))
       }
@@ -89,13 +99,11 @@ struct ExportRow {
     }
     var json = JSONWriter(capacity: 256)
     json.beginObject()
-    for (column, value) in zip(Self.columns, Self.values.dropLast(hasDates ? 0 : 1)) {
+    for (column, value) in zip(Self.columns, Self.values) {
       let text = self[keyPath: value.path]
-      guard !text.isEmpty || column == PaymentFile.dateField else { continue }
+      guard !text.isEmpty else { continue }
       json.key(utf8: Array(column.utf8))
-      if text.isEmpty {
-        json.null()
-      } else if value.isNumber {
+      if value.isNumber {
         json.number(verbatim: text)
       } else {
         json.string(text)

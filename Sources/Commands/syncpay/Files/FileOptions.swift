@@ -1,5 +1,4 @@
 import ArgumentParser
-import PaymentFiles
 
 /// The options of `syncpay pay` that concern a `--file` only.
 struct FileOptions: ParsableArguments {
@@ -24,13 +23,11 @@ struct FileOptions: ParsableArguments {
   var given: String? { idPrefix != nil ? "--ids" : file.given }
 
   /// Whether the end of a pipe must be known before anything is done.
-  var needsWholeFile: Bool { dryRun || file.expectCount != nil || !file.expectTotal.isEmpty }
+  var needsWholeFile: Bool {
+    dryRun || file.expectCount != nil || !file.expectTotal.isEmpty || file.writeLayout != nil
+  }
 
   func validate() throws {
     guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be 1 to 64.") }
-    _ = try reading()
   }
-
-  /// Returns how the file is read.
-  func reading() throws -> ReadingOptions { try file.reading(idPrefix: idPrefix) }
 }

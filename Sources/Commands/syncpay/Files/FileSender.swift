@@ -1,7 +1,9 @@
 import TerminalKit
 import SyncpayClient
+import Books
 import LedgerRecords
 import PaymentFiles
+import PlainText
 
 /// Sends the parts of a file, without the payments that the cluster has made under other ids or in
 /// another form.
@@ -9,32 +11,57 @@ struct FileSender: Sendable {
 
   let reader: Reader
   private let hasDates: Bool
+  private let isProposal: Bool
+  /// Whether the parts must still be checked for IBANs with wrong check digits.
+  private var checksIBANs: Bool
   private var payer: BatchPayer
   /// The outcomes that are known without sending, keyed by the row's position in the file.
   private var decided: [Int: FileOutcome] = [:]
 
-  /// Creates a sender. `hasDates` says whether the payments have value dates, which lists of
-  /// payments would ignore.
-  init(_ reader: Reader, hasDates: Bool) {
+  /// Prepares for a file, and throws if the ledger shows that it must not be paid. A pipe is
+  /// checked part by part instead.
+  init(for file: inout PaymentFile, _ options: PaymentFileOptions, _ reader: Reader) async throws {
     self.reader = reader
-    self.hasDates = hasDates
+    hasDates = file.hasDates
+    isProposal = file.options.isProposal
+    checksIBANs = !options.allowInvalidIBANs
     payer = BatchPayer(
       client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
-    payer.sendsOperations = hasDates
+    // A list of plain payments has no dates, metadata or groups.
+    payer.sendsOperations =
+      hasDates || file.options.isHistory || file.isCreditTransfer || isProposal
+    guard !file.isPipe else { return }
+    if checksIBANs, file.survey.hasInvalidIBAN {
+      try file.rewind()
+      while case let part = try file.next(countMax: 4000), !part.isEmpty {
+        try await requireIBANs(in: part)
+      }
+    }
+    checksIBANs = false
+    try file.rewind()
+    guard file.isCreditTransfer else { return }
+    decided = try await TransferCheck(
+      &file, allowsChanges: options.allowChangedMessage, asking: reader
+    ).decided
   }
 
-  /// Prepares for a pain.001. Throws if that must not be paid.
-  mutating func check(transfers file: inout PaymentFile) async throws {
-    // A payment with metadata would raise the feature level, and so prevent a rollback to an
-    // earlier version.
-    let level = try await reader.get("/v1/members")["feature_level"]?.integer ?? 0
-    guard level >= FeatureLevel.accounts else {
-      return Terminal.complain(
-        "warning: until 'syncpay cluster finalize', the EndToEndIds are not stored, and it is not"
-          + " checked whether this MsgId was paid with other payments.")
+  /// Throws if a row names an IBAN with wrong check digits that is not known to be an account.
+  private func requireIBANs(in part: [ReadPayment]) async throws {
+    var named: [(line: Int, key: AccountKey)] = []
+    // The names of an export are those of a ledger.
+    for payment in part where !payment.isExported {
+      for draft in (try? payment.drafts()) ?? [] {
+        named += [draft.sender, draft.receiver].filter(IBAN.isMistyped).map {
+          (payment.line, AccountKey(name: $0, currency: draft.currency))
+        }
+      }
     }
-    decided = try await TransferCheck(&file, asking: reader).decided
-    payer.sendsOperations = true
+    let accounts = try await LedgerAccounts(Set(named.map(\.key)), asking: reader)
+    guard let (line, key) = named.first(where: { accounts.existing[$0.key] == nil }) else { return }
+    throw FileFault(
+      "line \(line): the IBAN '\(key.text)' has wrong check digits, and "
+        + (accounts.hidden.contains(key) ? "may be" : "is")
+        + " no account yet. Correct it, or pass --allow-invalid-ibans.")
   }
 
   /// Whether the sender sends operations, which take a node longer than plain payments.
@@ -45,6 +72,8 @@ struct FileSender: Sendable {
   func decided(in part: [ReadPayment], rows: [Int]) async throws -> [Int: FileOutcome] {
     var found: [Int: FileOutcome] =
       ExportCheck.concerns(part) ? try await ExportCheck(reader: reader).decided(part) : [:]
+    if checksIBANs { try await requireIBANs(in: part) }
+    if isProposal { found.merge(try await ProposalCheck(reader: reader).decided(part)) { $1 } }
     for place in part.indices where !decided.isEmpty && found[place] == nil {
       found[place] = decided[rows[place]]
     }
@@ -56,6 +85,8 @@ struct FileSender: Sendable {
   func pay(
     _ part: [ReadPayment], rows: [Int], startingAt first: Int = 0
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
+    var payer: BatchPayer = payer
+    if part.contains(where: { $0.day != nil }) { payer.sendsOperations = true }
     var payments = part.indices.map { place in
       FilePayment(
         line: part[place].line,
@@ -67,7 +98,9 @@ struct FileSender: Sendable {
         payments[place].outcome = outcome
       }
     } catch {
-      let failure = error as? CommandFailure ?? CommandFailure(.unreachable, "\(error)")
+      let failure: CommandFailure =
+        (error as? FileFault).map { CommandFailure(.usage, $0.message) } ?? error as? CommandFailure
+        ?? CommandFailure(.unreachable, "\(error)")
       return (
         payments, part.map { _ in .undecided(reason: failure.message, mayBeMade: false) }, failure
       )

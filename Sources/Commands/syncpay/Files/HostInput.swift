@@ -23,6 +23,7 @@ final class HostInput {
     guard descriptor >= 0, let version = FileVersion(of: descriptor) else {
       throw Self.unreadable(name)
     }
+    FileModes.follow(source: "/proc/self/fd/\(descriptor)")
     self.name = name
     self.descriptor = descriptor
     opened = version

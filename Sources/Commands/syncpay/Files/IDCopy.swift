@@ -20,6 +20,11 @@ struct IDCopy {
     guard path != "-", !input.isPipe else {
       throw FileFault("--ids needs a file: it writes a copy with ids beside it.")
     }
+    try requireAbsent()
+  }
+
+  /// Throws if there is a copy.
+  func requireAbsent() throws(FileFault) {
     guard access(target, F_OK) != 0 else { throw Self.exists(target) }
   }
 
@@ -45,8 +50,9 @@ struct IDCopy {
     let check = IDCheck(reader: reader, prefix: prefix)
     if access(proposal, F_OK) == 0 {
       var proposed = try PaymentFile(onHost: try HostInput(proposal).input, options.ofCopy)
-      let ids = try proposed.next(countMax: IDCheck.probeCount).map { $0[.transactionID] }
-      guard try await check.known(ids)?.allSatisfy({ $0 == nil }) == true else {
+      let first: [ReadPayment] = try proposed.next(countMax: IDCheck.probeCount)
+      guard try await !IDDryRun(reader: reader).findings(of: first).contains(where: \.isKnown)
+      else {
         throw Self.exists(proposal)
       }
       unlink(proposal)
@@ -62,9 +68,7 @@ struct IDCopy {
           + " run-\(prefix)-2.")
     }
     try Self.write(&file, to: target)
-    let dates = file.hasDates ? ", with --column value_date=value_date" : ""
-    Terminal.note(
-      "The payments with their ids are in \(target): use that file from now on\(dates).")
+    Terminal.note("The payments with their ids are in \(target): use that file from now on.")
   }
 
   private static func write(_ file: inout PaymentFile, to target: String) throws(FileFault) {
@@ -87,7 +91,10 @@ struct IDCopy {
     try file.rewind()
     while case let payments = try file.next(countMax: 1024), !payments.isEmpty {
       for payment in payments {
-        write(file.isJSON ? payment.json : payment.csv + String(repeating: ",", count: added.count))
+        write(
+          file.isJSON
+            ? String(decoding: payment.body, as: UTF8.self)
+            : payment.csv + String(repeating: ",", count: added.count))
       }
     }
     guard fflush(output) == 0, ferror(output) == 0, fsync(fileno(output)) == 0,
@@ -103,7 +110,6 @@ extension ReadingOptions {
     options.allowsSimilarNames = allowsSimilarNames
     options.currencies = currencies
     options.allowsSpreadsheetIDs = true
-    options.dateColumn = dateColumn.map { _ in PaymentFile.dateField }
     return options
   }
 }

@@ -1,6 +1,7 @@
 import TerminalKit
 import SyncpayClient
 import LedgerRecords
+import PaymentFiles
 
 /// Asks the cluster in dry runs what it knows of ids. That needs only the right to pay.
 struct IDDryRun: Sendable {
@@ -25,6 +26,11 @@ struct IDDryRun: Sendable {
     try await items(operations).map { $0.map(Self.finding) ?? .unknown }
   }
 
+  /// Checks the ids of payments, without their metadata.
+  func findings(of payments: [ReadPayment]) async throws -> [Finding] {
+    try await findings(payments.map { $0.operation(hasMetadata: false) })
+  }
+
   /// Returns what a dry run says of each operation, or nil if the nodes cannot be asked for it.
   /// `isBrief` means that the items need no id, no entries and no reason for a rejection.
   func items(_ operations: [[UInt8]], isBrief: Bool = false) async throws -> [JSONDocument?] {
@@ -35,11 +41,10 @@ struct IDDryRun: Sendable {
     while items.count < operations.count {
       let part: ArraySlice<[UInt8]> = operations[items.count...].prefix(countMax)
       let request: NodeRequest = .operations(part, isDry: true, isBrief: isBrief)
-      let answer: Answer = try await reader.answer(request, or: [404, 413])
+      let answer: Answer = try await reader.answer(request, or: [413])
       guard answer.isSuccess else {
-        // Nodes before 1.2.0 have no such route, and no node takes a single payment that is too
-        // long.
-        if answer.status == 404 || part.count == 1 { items += part.map { _ in nil } }
+        // No node takes a single payment that is too long.
+        if part.count == 1 { items.append(nil) }
         countMax = part.count == 1 ? Self.countMax : (part.count + 1) / 2
         continue
       }

@@ -19,7 +19,7 @@ struct PaymentFileOptions: ParsableArguments {
       valueName: "sum"))
   var expectTotal: [String] = []
 
-  @Option(help: "The file's encoding, if it is neither UTF-8 nor UTF-16: windows-1252.")
+  @Option(help: "The file's encoding, if it declares none and is not UTF-8: windows-1252.")
   var encoding: String?
 
   @Option(help: "The order of day, month and year, if dates like 01/02/2026 are ambiguous.")
@@ -43,6 +43,9 @@ struct PaymentFileOptions: ParsableArguments {
   @Flag(help: "Reverse the direction of the rows whose amount is negative.")
   var signed: Bool = false
 
+  @Flag(help: "Read amounts as whole numbers of the currency's smallest unit, such as cents.")
+  var minorUnits: Bool = false
+
   @Flag(help: "Keep an apostrophe before = + - or @ as part of the text.")
   var rawText = false
 
@@ -54,7 +57,7 @@ struct PaymentFileOptions: ParsableArguments {
 
   @Flag(
     name: .customLong("allow-spreadsheet-ids"),
-    help: "Accept ids that look like dates, and ids and names like 2.02E+18.")
+    help: "Accept ids that look like dates, and ids and names like 2.02E+18 or 101.0.")
   var allowSpreadsheetIDs = false
 
   @Flag(
@@ -62,72 +65,95 @@ struct PaymentFileOptions: ParsableArguments {
     help: "Remove the spaces from IBANs, and convert them to capitals.")
   var compactIBANs = false
 
+  @Flag(
+    name: .customLong("allow-invalid-ibans"),
+    help: "Accept IBANs with wrong check digits as new accounts.")
+  var allowInvalidIBANs: Bool = false
+
+  @Flag(help: "Make the new payments of a pain.001 whose MsgId was paid with other contents.")
+  var allowChangedMessage: Bool = false
+
+  @Option(
+    help: ArgumentHelp(
+      "Read the file options from this layout file; the command line overrides them.",
+      valueName: "file"))
+  var layout: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Save how the file was read, so that you can pass it as --layout.", valueName: "file"))
+  var writeLayout: String?
+
+  /// The options that a layout can have, and that were given.
+  private var settings: [Layout.Setting] {
+    let flags: KeyValuePairs<String, Bool> = [
+      "signed": signed, "minor-units": minorUnits, "raw-text": rawText, "guarded-text": guardedText,
+      "allow-similar-names": allowSimilarNames, "allow-spreadsheet-ids": allowSpreadsheetIDs,
+      "compact-ibans": compactIBANs,
+    ]
+    return flags.filter(\.value).map { ($0.key, "") }
+      + Layout.settings([
+        "encoding": [encoding], "date-order": [dateOrder?.rawValue], "column": column,
+        "ignore-column": ignoreColumn, "only": only,
+      ])
+  }
+
   /// The name of an option that was given.
   var given: String? {
-    let options: [(String, Bool)] = [
-      ("--expect-count", expectCount != nil),
-      ("--expect-total", !expectTotal.isEmpty), ("--encoding", encoding != nil),
-      ("--column", !column.isEmpty), ("--ignore-column", !ignoreColumn.isEmpty),
-      ("--only", !only.isEmpty), ("--signed", signed), ("--date-order", dateOrder != nil),
-      ("--raw-text", rawText),
-      ("--guarded-text", guardedText),
-      ("--allow-similar-names", allowSimilarNames),
-      ("--allow-spreadsheet-ids", allowSpreadsheetIDs), ("--compact-ibans", compactIBANs),
+    let others: KeyValuePairs<String, Bool> = [
+      "expect-count": expectCount != nil, "expect-total": !expectTotal.isEmpty,
+      "allow-invalid-ibans": allowInvalidIBANs, "allow-changed-message": allowChangedMessage,
+      "layout": layout != nil, "write-layout": writeLayout != nil,
     ]
-    return options.first { $0.1 }?.0
+    return (settings.first?.name ?? others.first(where: \.value)?.key).map { "--" + $0 }
   }
 
   func validate() throws {
     guard !rawText || !guardedText else {
       throw ValidationError("--raw-text and --guarded-text cannot be combined.")
     }
+    guard layout != "-", writeLayout != "-" else {
+      throw ValidationError("a layout must be a file.")
+    }
+    _ = try apply([], to: ReadingOptions())
   }
 
-  /// Returns how the file is read. `idPrefix` is the value of `--ids`.
-  func reading(idPrefix: String?, isJournal: Bool = false) throws -> ReadingOptions {
+  private func apply(_ more: [Layout.Setting], to base: ReadingOptions) throws -> ReadingOptions {
+    var options: ReadingOptions = base
+    do { try options.set(settings + more) } catch { throw ValidationError("--" + error.message) }
+    return options
+  }
+
+  /// Returns how the file at `path` is read. `idPrefix` is the value of `--ids`, and `more` are the
+  /// command's own options.
+  func reading(_ path: String, idPrefix: String?, _ more: [Layout.Setting]) throws
+    -> ReadingOptions
+  {
     if let idPrefix, (try? TransactionID(validating: "\(idPrefix)-2")) == nil {
       throw ValidationError(
         "--ids '\(idPrefix)' would generate invalid ids. "
           + "\(PaymentProblem.transactionIDInvalid.sentence).")
     }
-    var options = ReadingOptions()
-    for text in column {
-      let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
-      if parts.count == 2, parts[0] == PaymentFile.dateField, options.dateColumn == nil {
-        options.dateColumn = parts[1]
-        continue
-      }
-      guard parts.count == 2, let field = FileField(loosely: parts[0], inJournal: isJournal),
-        options.columns.updateValue(parts[1], forKey: field) == nil
-      else {
-        throw ValidationError(
-          "--column '\(text)' must be FIELD=COLUMN, once for each of: "
-            + (FileField.all(inJournal: isJournal).map(\.rawValue) + [PaymentFile.dateField])
-            .joined(separator: ", ") + ".")
-      }
+    if let writeLayout, Files.areSame(path, writeLayout) {
+      throw ValidationError("--write-layout must not name an input file.")
     }
-    options.encoding = encoding
+    let saved = try layout.map { try HostInput.reading($0, ReadingOptions.init(layout:)) }
+    var options: ReadingOptions = try apply(more, to: saved ?? ReadingOptions())
     options.idPrefix = idPrefix
-    options.ignoredColumns = ignoreColumn
-    options.selections = RowSelection.all(try only.map(Self.selection))
-    options.dateOrder = dateOrder
-    options.isSigned = signed
-    options.isJournal = isJournal
     options.setTime(Int64(time(nil)) * 1_000_000_000)
-    options.compactsIBANs = compactIBANs
-    options.isTextGuarded = rawText ? false : guardedText ? true : nil
-    options.allowsSimilarNames = allowSimilarNames
-    options.allowsSpreadsheetIDs = allowSpreadsheetIDs
     return options
   }
 
-  private static func selection(_ text: String) throws -> (column: String, value: String) {
-    let parts: [Substring] = text.split(
-      separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    guard parts.count == 2, !parts[0].isEmpty else {
-      throw ValidationError("--only '\(text)' must be COLUMN=VALUE, like state=posted.")
-    }
-    return (String(parts[0]), String(parts[1]))
+  /// Writes the layout of a file that could be read, if that is wanted.
+  func saveLayout(of file: PaymentFile) throws {
+    if let writeLayout { try writeOutput(Array(file.layout.layoutText.utf8), to: writeLayout) }
+  }
+}
+
+extension Layout {
+  /// Returns a setting for each value that was given.
+  static func settings(_ given: KeyValuePairs<String, [String?]>) -> [Setting] {
+    given.flatMap { name, values in values.compactMap(\.self).map { (name, $0) } }
   }
 }
 

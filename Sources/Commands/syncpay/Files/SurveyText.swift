@@ -164,7 +164,7 @@ extension ReadPayment {
     case .amount: Amount.text(minorUnits: draft.amountMinorUnits, currency: draft.currency)
     case .currency: draft.currency.code
     case .sender, .receiver: NameText.trimmed(self[field])
-    case .transactionID, .reference, .account, .debit, .credit: self[field]
+    case .transactionID, .reference, .account, .debit, .credit, .sign: self[field]
     }
   }
 }

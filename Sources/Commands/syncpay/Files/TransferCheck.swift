@@ -7,7 +7,8 @@ import PaymentFiles
 /// Asks the cluster about the ids of a pain.001 before anything is paid.
 ///
 /// They come from its `MsgId`, and partly from the order of its payments. If a changed file has the
-/// `MsgId` of a paid one, payments that were made may get free ids, and new ones used ids.
+/// `MsgId` of a paid one, payments that were made may get free ids, and new ones used ids. Each
+/// payment has a digest of its file, so an interrupted run differs from a changed file.
 struct TransferCheck {
   /// The maximum number of ids beyond the file's own that are checked, for one stem and roughly for
   /// all stems together.
@@ -22,13 +23,17 @@ struct TransferCheck {
   /// file that is still unpaid.
   private var open: [String: ReadPayment] = [:]
   private var isEarlierChecked = false
-  /// Whether the cluster knows one of the file's ids, and the first line with one that it does not
-  /// know.
+  private let allowsChanges: Bool
+  /// Whether the cluster has one of the payments from this very file.
   private var isKnown = false
-  private var firstNewLine: Int?
+  /// For each debtor, the first payment whose id the cluster does not know.
+  private var firstNew: [String: ReadPayment] = [:]
+  /// The digests of earlier files with this `MsgId`.
+  private var otherDigests: [String] = []
 
   /// Checks a file and rewinds it. Throws if it must not be paid.
-  init(_ file: inout PaymentFile, asking reader: Reader) async throws {
+  init(_ file: inout PaymentFile, allowsChanges: Bool, asking reader: Reader) async throws {
+    self.allowsChanges = allowsChanges
     trial = IDDryRun(reader: reader)
     var count = 0
     while case let part = try file.next(countMax: 4000), !part.isEmpty {
@@ -44,17 +49,33 @@ struct TransferCheck {
     if let found = try await known(beyond).min(by: { $0.line < $1.line }) {
       throw Self.fault(found, "had more payments with this EndToEndId, and this may be one of them")
     }
-    if isKnown, let firstNewLine {
-      Terminal.complain(
-        "warning: a part of this file was paid before. Payments with other EndToEndIds count"
-          + " as new,"
-          + " the first in line \(firstNewLine).")
-    }
+    if !allowsChanges, !isKnown { try await requireNewMessage() }
     try file.rewind()
   }
 
+  /// Throws if a file with this `MsgId` was paid, but had other payments. If none of the ids is the
+  /// same, only a search shows that, and a client without `read:events` cannot know it.
+  private func requireNewMessage() async throws {
+    if !firstNew.isEmpty { try await trial.reader.waitForIndex() }
+    for payment in firstNew.values.sorted(by: { $0.line < $1.line }) {
+      var isPaid: Bool = !decided.isEmpty
+      var cursor: String?
+      repeat {
+        let query: [(String, String?)] = [
+          ("metadata." + CreditTransfer.messageKey, payment.transfer?.messageID),
+          ("account", NameText.trimmed(payment[.sender])), ("status", "applied"), ("limit", "1"),
+          ("cursor", cursor),
+        ]
+        let page: Answer = try await trial.reader.answer("/v1/operations", query, or: [400, 403])
+        isPaid = isPaid || page.body?["operations"]?.elements?.isEmpty == false
+        cursor = try TransactionPage(page.body ?? .null).cursor(after: cursor)
+      } while cursor != nil && !isPaid
+      if isPaid { throw Self.changed(payment) }
+    }
+  }
+
   private func known(_ payments: [ReadPayment]) async throws -> [ReadPayment] {
-    let findings = try await trial.findings(payments.map { $0.operation(hasMetadata: false) })
+    let findings = try await trial.findings(of: payments)
     return zip(payments, findings).filter(\.1.isKnown).map(\.0)
   }
 
@@ -68,9 +89,9 @@ struct TransferCheck {
       guard let transfer = part[place].transfer else { continue }
       if transfer.place > 1 { repeatedStemCounts[transfer.stem] = transfer.place }
       if case .other = finding { others.append(place) }
-      isKnown = isKnown || finding.isKnown
+      if case .same = finding { isKnown = true }
       guard !finding.isKnown else { continue }
-      firstNewLine = firstNewLine ?? part[place].line
+      if firstNew[part[place][.sender]] == nil { firstNew[part[place][.sender]] = part[place] }
       for id in transfer.otherIDs { respelled[id] = part[place].with(id: id) }
       guard open[transfer.stem] == nil else { continue }
       if transfer.place > 1 || transfer.isUnnamed {
@@ -85,6 +106,26 @@ struct TransferCheck {
     if let found = try await known(Array(respelled.values)).min(by: { $0.line < $1.line }) {
       throw Self.fault(found, "had this payment, with the debtor's IBAN written in another way")
     }
+    try await find(&others, in: part, after: count)
+  }
+
+  /// Finds the payments that were made in another form. Throws if an id is another payment's.
+  private mutating func find(_ others: inout [Int], in part: [ReadPayment], after count: Int)
+    async throws
+  {
+    var digests: [String?] = [nil] + otherDigests
+    while !others.isEmpty, let digest = digests.popLast() {
+      let forms = others.map { part[$0].with(fileDigest: digest).operation(hasMetadata: true) }
+      for case (let place, .same(let outcome)) in zip(others, try await trial.findings(forms)) {
+        decided[count + place] = outcome
+      }
+      others.removeAll { decided[count + $0] != nil }
+      guard allowsChanges, digests.isEmpty, let place = others.first,
+        let next = try await fileDigest(of: part[place]), !otherDigests.contains(next)
+      else { continue }
+      otherDigests.append(next)
+      digests = [next]
+    }
     // Also try the forms in which release 1.2.0 and feature levels below 4 record the payment.
     for isEarlier in [true, false] where !others.isEmpty {
       let forms = others.map {
@@ -97,9 +138,25 @@ struct TransferCheck {
       }
       others.removeAll { decided[count + $0] != nil }
     }
-    if let place = others.first {
-      throw Self.fault(part[place], "had another payment or another date at this position")
-    }
+    guard let place = others.first else { return }
+    guard allowsChanges else { throw Self.changed(part[place]) }
+    throw Self.fault(
+      part[place],
+      "had another payment or another date at this position, or this client lacks read:events")
+  }
+
+  /// Returns the digest of the file from which the payment with this id was made.
+  private func fileDigest(of payment: ReadPayment) async throws -> String? {
+    let path: String = "/v1/operations/" + payment[.transactionID].queryEncoded
+    let record: JSONDocument? = try await trial.reader.answer(path, [], or: [403, 404]).body
+    return record?["metadata"]?[CreditTransfer.digestKey]?.text
+  }
+
+  private static func changed(_ payment: ReadPayment) -> FileFault {
+    FileFault(
+      fault(payment, "was paid with other contents").message
+        + " If no payment has got another EndToEndId, --allow-changed-message makes those that the"
+        + " ledger lacks.")
   }
 
   /// Throws if an equal payment without metadata was made before this file requested it, because it

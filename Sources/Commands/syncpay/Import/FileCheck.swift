@@ -32,7 +32,11 @@ final class FileCheck {
   /// The stated balances, with the rows that the ledger lacks.
   private(set) var balances: BalanceCheck?
   private let purpose: Purpose
-  private let opensAccounts: Bool
+  private let hasPrincipal: Bool
+  /// The accounts that must be opened before the first row is sent.
+  private(set) var accountsToOpen: [AccountKey] = []
+  /// The missing accounts that the forecast takes for opened, although nobody will open them.
+  private var lacking: Set<AccountKey> = []
   private var forecast: PaymentForecast
 
   /// Checks a file, and leaves it at its end.
@@ -41,15 +45,13 @@ final class FileCheck {
   ) async throws {
     findings = LedgerFindings(file.survey)
     let (keys, first) = try Self.accounts(in: &file)
-    var rules: (opensAccounts: Bool, allowsOverdrafts: Bool) = (true, true)
+    var rules = ClusterPolicy()
     if let first { rules = try await LedgerAccounts.rules(sender: first, asking: sender.reader) }
     accounts = try await LedgerAccounts(keys.union(balances?.accounts ?? []), asking: sender.reader)
     self.purpose = purpose
     self.balances = balances
-    opensAccounts = rules.opensAccounts
-    forecast = PaymentForecast(
-      opensAccounts: opensAccounts || purpose != .payment, allowsOverdrafts: rules.allowsOverdrafts,
-      seed: .random(in: 0 ... .max))
+    hasPrincipal = sender.reader.client.hasCredentials
+    forecast = PaymentForecast(rules, seed: .random(in: 0 ... .max))
     if purpose != .payment, let key = accounts.hidden.min() {
       throw CommandFailure(
         .refused,
@@ -62,17 +64,26 @@ final class FileCheck {
       forecast.add(key, account.sums, account.terms, allowances: account.allowances)
     }
     findings.uncheckedCount = accounts.hidden.count
-    if !lacksAccounts { findings.opened = accounts.missing.intersection(keys).sorted() }
+    plan(accounts.missing.intersection(keys).sorted(), among: keys, under: rules)
     try await read(&file, sender)
   }
 
-  /// Whether accounts that do not exist are a problem.
-  private var lacksAccounts: Bool {
-    if case .history(opensAccounts: true, _) = purpose { false } else { !opensAccounts }
+  /// Decides what becomes of the accounts of the file that do not exist.
+  private func plan(
+    _ missing: [AccountKey], among keys: Set<AccountKey>, under rules: ClusterPolicy
+  ) {
+    let areCreatedByUse: Bool =
+      rules[.accountsOpen] == AccountRules.safeValue
+      ? keys.allSatisfy { accounts.existing[$0]?.terms.isUnopened ?? true }
+      : rules[.accountsOpen] == 1
+    switch purpose {
+    case .history(opensAccounts: true, _): accountsToOpen = missing
+    case .history where !areCreatedByUse: lacking = Set(missing)
+    case .history, .payment: break
+    }
+    for key in accountsToOpen + lacking { forecast.add(key, AccountSums(), AccountTerms()) }
+    findings.opened = areCreatedByUse ? missing : accountsToOpen
   }
-
-  /// The accounts that must be opened before the first row is sent.
-  var accountsToOpen: [AccountKey] { opensAccounts ? [] : findings.opened }
 
   /// Returns all accounts of a file, and its first sender.
   private static func accounts(in file: inout PaymentFile) throws(FileFault)
@@ -197,11 +208,29 @@ final class FileCheck {
     where !accounts.hidden.isDisjoint(with: legs.flatMap(\.accounts)) && code != .insufficientFunds
       && code != .aboveCeiling:
       return findings.add(read, row: row, code: code.name, reason: Rejection(code).reason)
+    case .stoppedByAccount(.unknownAccount) where hasPrincipal:
+      // This client may not know whether the rules are safe or strict, but its dry run does.
+      let unopened: AccountKey? = legs.flatMap(\.accounts).first {
+        accounts.existing[$0]?.terms.isUnopened == true
+      }
+      guard let unopened, accounts.missing.isDisjoint(with: legs.flatMap(\.accounts)) else { break }
+      let rejection = Rejection(.unknownAccount, hints: .unopened)
+      return findings.add(
+        read, row: row, code: rejection.code.name, account: unopened,
+        reason: rejection.reason(naming: unopened))
     case .new, .made, .stoppedByAccount: break
     }
     for payment in legs {
       balances?.add(payment, on: read.day)
       apply(payment, read, row: row)
+    }
+    // The forecast does not know in which other currencies a name is opened. No row opens an
+    // account, so the dry run is right about that whatever the earlier rows do.
+    if case .stoppedByAccount(.unknownAccount) = verdict, accountsToOpen.isEmpty,
+      !findings.rejected.contains(row)
+    {
+      let rejection = Rejection(.unknownAccount)
+      findings.add(read, row: row, code: rejection.code.name, reason: rejection.reason)
     }
   }
 
@@ -211,7 +240,7 @@ final class FileCheck {
       if let rejection = forecast.pay(payment) { add(rejection, of: payment, read, row: row) }
       return
     }
-    for key in lacksAccounts ? payment.accounts : [] where accounts.missing.contains(key) {
+    for key in payment.accounts where lacking.contains(key) {
       let missing = Rejection(.unknownAccount)
       findings.add(
         read, row: row, code: missing.code.name, account: key, reason: missing.reason(naming: key))

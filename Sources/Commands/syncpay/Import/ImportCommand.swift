@@ -2,12 +2,9 @@ import TerminalKit
 import SyncpayClient
 import ArgumentParser
 import CommandKit
-import Books
-import HostFiles
 import LedgerRecords
 import PaymentFiles
 import PlainText
-import SegmentLog
 
 /// The command `syncpay import`.
 struct ImportCommand: OperatorCommand {
@@ -18,8 +15,8 @@ struct ImportCommand: OperatorCommand {
       """
       Reads the same files as 'syncpay pay --file'. A column value_date or date gives the day of \
       each row, and a time with an offset is converted to the time zone of the books. Columns \
-      named metadata.KEY become metadata. With --journal, the adjacent lines of each entry become \
-      one atomic payment or group. The output of 'hledger print -O csv' is recognized as a journal.
+      named metadata.KEY become metadata. With --journal, the lines of each entry become one \
+      atomic payment or group. The output of 'hledger print -O csv' is recognized as a journal.
 
       Nothing is sent until the whole file has been checked against the ledger. After an \
       interruption, run the same command again: it continues, and books nothing twice. --timeout \
@@ -41,8 +38,14 @@ struct ImportCommand: OperatorCommand {
   @Flag(help: "Stop after the checks.")
   var dryRun: Bool = false
 
-  @Flag(help: "On a terminal, do not ask whether the unread columns may be ignored.")
-  var yes: Bool = false
+  @Option(
+    help: ArgumentHelp(
+      "In a journal with one amount, the word that marks a debit or a credit: debit=D. Repeatable.",
+      valueName: "meaning=text"))
+  var word: [String] = []
+
+  @Flag(help: "Book rows although they count against today's spending limits.")
+  var useSpendingLimits: Bool = false
 
   @Flag(help: "Open the accounts that do not exist, with the default limits.")
   var openAccounts: Bool = false
@@ -65,6 +68,10 @@ struct ImportCommand: OperatorCommand {
   var currency: String?
 
   @Option(
+    help: ArgumentHelp("The date of rows without one.", valueName: "day"), transform: Day.typed)
+  var date: Day?
+
+  @Option(
     name: .customLong("ids"),
     help: ArgumentHelp(
       "Generate an id for each row that has none, from this prefix and the row's position. In a"
@@ -84,27 +91,35 @@ struct ImportCommand: OperatorCommand {
     guard !journal || sender == nil else {
       throw ValidationError("--from and --journal cannot be combined.")
     }
-    _ = try fileOptions.reading(idPrefix: idPrefix, isJournal: journal)
   }
 
   func perform() async throws {
     do {
+      var options: ReadingOptions = try fileOptions.reading(
+        file, idPrefix: idPrefix,
+        Layout.settings([
+          "journal": [journal ? "" : nil], "word": word, "from": [sender], "currency": [currency],
+          "decimal-mark": [decimalMark?.rawValue],
+        ]))
+      options.date = date
+      // That copy is numbered by line, so its payments would get other ids here.
+      if let idPrefix { try IDCopy(path: file, prefix: idPrefix).requireAbsent() }
       let input = try HostInput(file)
       try await nodes.withClient { client in
         let view: ClusterView = try await nodes.reachOne(client)
         guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
         try await run(
-          input,
+          input, options,
           Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration, isPatient: true)
         )
       }
     } catch let fault as FileFault {
-      throw CommandFailure(.usage, fault.message + " No row was sent.")
+      throw CommandFailure(.usage, fault.text(outcome: "No row was sent."))
     }
   }
 
-  private func run(_ input: HostInput, _ reader: Reader) async throws {
-    let (options, today) = try await readingOptions(reader)
+  private func run(_ input: HostInput, _ given: ReadingOptions, _ reader: Reader) async throws {
+    let (options, today) = try await completed(given, reader)
     Terminal.progress("reading \(file) …")
     var history = try PaymentFile(onHost: try input.whole(), options)
     let stated: BalanceCheck? = try balances.map { path in
@@ -114,9 +129,8 @@ struct ImportCommand: OperatorCommand {
       return BalanceCheck(all, today: today)
     }
     try describe(&history, today: today)
-    if !yes { try ColumnQuestion(history.survey.unreadColumns, file: file)?.ask(isDry: dryRun) }
-    var sender = FileSender(reader, hasDates: true)
-    if history.isCreditTransfer { try await sender.check(transfers: &history) }
+    try fileOptions.saveLayout(of: history)
+    let sender = try await FileSender(for: &history, fileOptions, reader)
     if force { try await requireForce(&history, reader) }
     var report = ImportReport(
       history.survey, nodes.format, balanceCount: stated?.stated.count)
@@ -125,6 +139,9 @@ struct ImportCommand: OperatorCommand {
     report.show(findings, differences)
     guard findings.rejected.count == 0, differences.isEmpty else {
       throw CommandFailure(.refused, "no row was sent." + advice(on: findings))
+    }
+    if !useSpendingLimits, let objection = findings.spendingObjection {
+      throw CommandFailure(.refused, objection + " No row was sent.")
     }
     var importer = ImportSender(sender)
     try await importer.open(missing, isDry: true)
@@ -139,23 +156,21 @@ struct ImportCommand: OperatorCommand {
     }
   }
 
-  private func readingOptions(_ reader: Reader) async throws -> (ReadingOptions, today: Day) {
+  /// Adds what the ledger knows to the options.
+  private func completed(_ given: ReadingOptions, _ reader: Reader) async throws -> (
+    ReadingOptions, today: Day
+  ) {
     try await reader.waitForIndex()
     let periods: JSONDocument = try await reader.get("/v1/periods")
     guard let zone = periods["zone"]?.text,
       let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) })
     else { throw CommandFailure(.refused, "the node does not report the time zone of the books.") }
-    var options: ReadingOptions = try fileOptions.reading(idPrefix: idPrefix, isJournal: journal)
+    var options: ReadingOptions = given
     await options.useTime(of: nodes)
-    options.sender = sender
-    options.currency = currency
-    options.decimalMark = decimalMark
     options.isHistory = true
     options.today = today.description
     options.currencies = CurrencyList(defined: try await reader.get("/v1/currencies"))
-    options.zone = ZoneFile.zone(named: zone, directory: NodeOptions.environment("TZDIR")) {
-      try? PosixFileSystem().content($0)
-    }
+    options.zone = BookZone.onHost(named: zone)
     return (options, today)
   }
 
@@ -171,7 +186,7 @@ struct ImportCommand: OperatorCommand {
     if nodes.format == .table {
       if dryRun { try history.showDryRun(.table) } else { Terminal.line(survey.sentence) }
     }
-    try survey.require(fileOptions, mark: decimalMark)
+    try survey.require(fileOptions, mark: history.options.decimalMark)
   }
 
   private func requireForce(_ history: inout PaymentFile, _ reader: Reader) async throws {
@@ -222,7 +237,8 @@ struct ImportCommand: OperatorCommand {
       .insufficientFunds, .aboveCeiling, .aboveSpendingLimit, .accountFrozen,
     ].contains(
       where: findings.has)
-    return (findings.has(.unknownAccount) ? " --open-accounts opens the missing accounts." : "")
+    let lacksAccounts: Bool = findings.has(.unknownAccount) && !openAccounts
+    return (lacksAccounts ? " --open-accounts opens the missing accounts." : "")
       + (breaksLimits
         ? " Check the order of the rows, and give accounts such as a bank's their limits first, as"
           + " in 'syncpay accounts open bank --floor unlimited'. --force posts the rows despite"

@@ -30,7 +30,6 @@ struct ImportReport {
 
   /// The results of the checks.
   mutating func show(_ findings: LedgerFindings, _ differences: [BalanceCheck.Difference]) {
-    if let warning = findings.spendingWarning { Terminal.complain("warning: " + warning) }
     print(findings.lines)
     json = json.setting(["ledger"], to: findings.json)
     show(differences, isForecast: true)

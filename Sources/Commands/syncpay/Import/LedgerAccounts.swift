@@ -65,17 +65,23 @@ struct LedgerAccounts {
   /// Returns the rules `accounts.open` and `accounts.overdraft`. `sender` is an account from which
   /// the client may pay.
   static func rules(sender: AccountKey, asking reader: Reader) async throws
-    -> (opensAccounts: Bool, allowsOverdrafts: Bool)
+    -> ClusterPolicy
   {
+    var policy = ClusterPolicy()
     let query: [(String, String?)] = [("consistency", Consistency.linearizable.rawValue)]
     if let all = try await reader.answer("/v1/policy", query, or: [403]).body?["policy"]?.elements {
-      func isSet(_ key: PolicyKey) -> Bool {
-        all.first { $0["key"]?.text == key.name }?["value"]?.text != "no"
+      for key in AccountRules.keys {
+        let text: String? = all.first { $0["key"]?.text == key.name }?["value"]?.text
+        guard let value = text.flatMap(key.value) else {
+          throw CommandFailure(.refused, "the node's response lacks the rule \(key.name).")
+        }
+        policy.set(key, to: value)
       }
-      return (isSet(.accountsOpen), isSet(.overdraft))
+      return policy
     }
     // Few clients may read the rules. A dry run from an account that does not exist shows the first
-    // that is strict, and `syncpay policy strict` sets both.
+    // that is strict, and `syncpay policy strict` sets both. With credentials, the safe rules are
+    // like the strict ones.
     let name: String = String(sender.text.prefix(64)) + TransactionID.random().text
     let trial: JSONDocument = [
       "sender": .string(name), "receiver": .string(sender.text),
@@ -86,7 +92,9 @@ struct LedgerAccounts {
       .items([Array(trial.description.utf8)], isBrief: true)[0]
     let code: String? = item?["code"]?.text
     let isStrict: Bool = code == OutcomeCode.unknownAccount.name || item?["status"] == "error"
-    return (!isStrict, !isStrict && code != OutcomeCode.insufficientFunds.name)
+    if isStrict { policy.set(.accountsOpen, to: 0) }
+    if isStrict || code == OutcomeCode.insufficientFunds.name { policy.set(.overdraft, to: 0) }
+    return policy
   }
 }
 
@@ -106,12 +114,11 @@ extension LedgerAccounts.Account {
     sums.heldIn = heldIn
     sums.heldOut = heldOut
     terms.status = status
+    terms.isUnopened = json["opened"]?.bool == false
     terms.ceiling = units("ceiling")
     terms.floor =
       json["floor"] == "unlimited" ? .unlimited : units("floor").map { .amount($0) } ?? .byRule
-    // Nodes before 1.6.0 report only one limit.
-    let limits: [JSONDocument] =
-      json[SpendingChange.listField]?.elements ?? [json[SpendingLimit.fieldName] ?? .null]
+    let limits: [JSONDocument] = json[SpendingChange.listField]?.elements ?? []
     allowances = Allowances(
       SpendingPeriod.allCases.compactMap { period in
         guard let limit = limits.first(where: { $0["per"]?.text == period.name }),

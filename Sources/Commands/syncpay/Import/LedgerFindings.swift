@@ -112,15 +112,15 @@ struct LedgerFindings {
     }
   }
 
-  /// The warning for a history that counts against spending limits, or nil.
-  var spendingWarning: String? {
+  /// Why a history that counts against spending limits is refused, or nil if it does not.
+  var spendingObjection: String? {
     guard !spending.isEmpty else { return nil }
     let listed: [String] = sortedSpending.prefix(10).map {
       "\($0.amount) \($0.account.currency.code) of \($0.account.text)"
     }
     return "the rows count against today's spending limits, whatever their dates. They use up "
       + (listed + (spending.count > listed.count ? ["…"] : [])).joined(separator: ", ")
-      + ". To avoid that, remove those limits now, and set them after the import."
+      + ". Remove those limits now and set them after the import, or pass --use-spending-limits."
   }
 
   private var summary: String {

@@ -103,33 +103,38 @@ struct MirrorReader {
     }
   }
 
-  /// Returns the entries that were not compared and have the amount of a proposed payment, and the
-  /// first later entry.
+  /// Returns the entries that were not compared and have the amount of a proposed payment, in
+  /// either direction.
   func distantMovements(of result: Reconciliation, like proposal: Proposal) async throws
     -> [Movement]
   {
     guard !proposal.payments.isEmpty else { return [] }
-    let amounts: Set<Int128> = Set(proposal.payments.map { $0.amount * result.mirror.sign.factor })
+    let amounts: Set<Int128> = Set(proposal.payments.map { abs($0.amount) })
     let known: Set<UInt64> = Set(result.mirror.movements.map(\.number))
-    let end: Day = result.bank.days.upperBound
-    let first: Day = result.mayHaveEarlierInTransit ? .first : end
-    var hasLater: Bool = false
+    let start: Day = max(result.bank.days.lowerBound + -result.transit, .first)
+    let first: Day = result.mayHaveEarlierInTransit ? .first : start
     return try await movements(in: result.bank.currency, first ... .last) {
-      guard $0.amount != 0, !known.contains($0.number) else { return false }
-      return $0.date > end && !exchange(&hasLater, with: true) || amounts.contains($0.amount)
+      amounts.contains(abs($0.amount)) && !known.contains($0.number)
     }.all
   }
 
-  /// Returns the account's open holds, one for each pair of amounts.
-  func openHolds(in currency: Currency) async throws -> [ProposalBasis.Hold] {
-    var holds: [ProposalBasis.Hold] = []
-    var seen: Set<[Int128]> = []
+  /// Returns the sequence of the account's last entry, or 0 if it has none.
+  func lastSequence(in currency: Currency) async throws -> UInt64 {
+    let page: JSONDocument = try await reader.get(
+      "/v1/accounts/\(account.queryEncoded)/entries",
+      [("currency", currency.code), ("order", "desc"), ("limit", "1"), consistency])
+    guard let entries = page["entries"]?.elements else { throw Self.unreadable }
+    return entries.first?["sequence"]?.text.flatMap { UInt64($0) } ?? 0
+  }
+
+  /// Returns the ids of the account's open holds, by their totals and by what remains of them.
+  func openHolds(in currency: Currency) async throws -> [Int128: String] {
+    var holds: [Int128: String] = [:]
     _ = try await forEach("holds", [("currency", currency.code)]) { hold in
-      let amounts: [Int128] = ["amount", "remaining"].compactMap {
-        hold[$0]?.text.flatMap { Amount.units(of: $0, decimals: currency.exponent) }
+      for case let text? in [hold["amount"]?.text, hold["remaining"]?.text] {
+        guard let amount = Amount.units(of: text, decimals: currency.exponent) else { continue }
+        holds[amount] = hold["transaction_id"]?.text ?? ""
       }
-      guard seen.insert(amounts).inserted else { return }
-      holds.append(ProposalBasis.Hold(id: hold["transaction_id"]?.text ?? "", amounts: amounts))
     }
     return holds
   }

@@ -10,8 +10,8 @@ import TerminalKit
 struct ProposalOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Write entries that only the bank has to this payment file: those that fit a rule, or all "
-        + "if nothing else is open.", valueName: "file"))
+      "Write a payment file with the entries that only the bank has, if they fit a rule and "
+        + "their statement adds up.", valueName: "file"))
   var propose: String?
 
   @Option(
@@ -63,6 +63,7 @@ struct ProposalOptions: ParsableArguments {
         throw CommandFailure(.usage, "\(rules): line \(own.line): name another account.")
       }
     }
+    basis.sequence = try await ledger.lastSequence(in: currency)
     basis.holds = try await ledger.openHolds(in: currency)
     return basis
   }

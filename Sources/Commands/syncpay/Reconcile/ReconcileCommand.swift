@@ -68,6 +68,7 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
     ))
   var matches: String?
 
+  @OptionGroup var balances: BalanceOptions
   @OptionGroup var proposing: ProposalOptions
 
   @Option(
@@ -117,15 +118,16 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
       try writeOutput(Array(layout.layoutText.utf8), to: writeLayout)
     }
     guard !show else {
-      let listing = StatementListing(all)
+      let listing = StatementListing(try balances.applied(to: all, options))
       Terminal.data(lines: listing.text(form))
       return (form == .csv ? listing.remarks : []).forEach(Terminal.note)
     }
     let decided = try matches.map { try HostInput.reading($0, DecidedMatch.all) } ?? []
     let isExplained: Bool
     do {
-      let statements = try BankAccount.choose(
+      let chosen: [ReadStatement] = try BankAccount.choose(
         among: all, numbers: bankAccount, name: name, currency: options.currency)
+      let statements: [ReadStatement] = try balances.applied(to: chosen, options)
       let counts: [Int] = [all, statements].map { $0.reduce(0) { $0 + $1.entries.count } }
       isExplained = try await reading.nodes.read { reader in
         let ledger = MirrorReader(reader, account: name, consistency: reading.consistency)
@@ -135,7 +137,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
           statements, in: currency, from: from, through: through, otherCount: counts[0] - counts[1])
         let isOwn: Bool = statements.allSatisfy { $0.isOwn && $0.account == name }
         // Holds come first, so that one which is captured meanwhile is among the entries.
-        let basis: ProposalBasis? = try await proposing.basis(of: name, in: currency, ledger)
+        var basis: ProposalBasis? = try await proposing.basis(of: name, in: currency, ledger)
+        basis?.lacksBankAccount = bankAccount.isEmpty && BankAccount.areSeveral(in: all)
         var result = try await reconcile(bank, sign ?? (isOwn ? .same : .mirror), decided, ledger)
         // A reader that closes the pipe ends the process.
         if let basis { result.withheld = try await proposing.write(result, basis, ledger) }

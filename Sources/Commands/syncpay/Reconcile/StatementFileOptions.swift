@@ -10,7 +10,7 @@ struct StatementFileOptions: ParsableArguments {
     help: "The currency, if the files have several or name none.", transform: { $0.uppercased() })
   var currency: String?
 
-  @Option(help: "The files' encoding, if it is none of UTF-8, UTF-16 and Windows-1252.")
+  @Option(help: "The files' encoding, if they declare none and are not UTF-8: windows-1252.")
   var encoding: String?
 
   @Option(help: "The decimal mark in CSV, if amounts like 1.250 are ambiguous.")
@@ -73,8 +73,9 @@ struct StatementFileOptions: ParsableArguments {
       "date-order": [dateOrder?.rawValue], "signs": [signs?.rawValue], "fees": [fees?.rawValue],
       "column": column, "ignore-column": ignoreColumn, "word": word, "written": written,
     ]
-    let settings = given.flatMap { name, values in values.compactMap(\.self).map { (name, $0) } }
-    do { try options.set(settings) } catch { throw ValidationError("--" + error.message) }
+    do { try options.set(Layout.settings(given)) } catch {
+      throw ValidationError("--" + error.message)
+    }
     return options
   }
 }

@@ -12,11 +12,16 @@ package struct AccountState: Hashable, Sendable {
   package internal(set) var allowances: Allowances?
 
   /// Rejects an account whose state does not allow the step.
-  func checkOpen(as party: FaultyField, for step: OperationStep) throws(Rejection) {
+  func checkOpen(as party: FaultyField, for step: OperationStep, in cluster: borrowing ClusterFacts)
+    throws(Rejection)
+  {
     switch terms.status {
     case .open: return
     case .receiveOnly where party == .receiver || step.action == .capture: return
-    case .frozen, .receiveOnly: if !step.isForced { throw Rejection(.accountFrozen, of: party) }
+    case .frozen, .receiveOnly:
+      guard !step.isForced else { return }
+      let isBlocked: Bool = terms.status == .receiveOnly && cluster.hasSafeDefaults
+      throw Rejection(.accountFrozen, of: party, hints: isBlocked ? .blocked : [])
     case .closed: throw Rejection(.accountClosed, of: party)
     }
   }

@@ -52,8 +52,11 @@ package struct DryRunPlan: Sendable {
     var accounts: [LedgerExcerpt.Account] = []
     accounts.reserveCapacity(names.count + numbers.count)
     for key in names {
-      guard let number = ledger.accounts.find(key.name, key.currency) else { continue }
-      accounts.append((number, key, ledger.accounts.state(number)))
+      if let number = ledger.accounts.find(key.name, key.currency) {
+        accounts.append((number, key, ledger.accounts.state(number)))
+      } else if let other = ledger.accounts.opened(named: key.name) {
+        accounts.append((other, ledger.accounts.key(other), ledger.accounts.state(other)))
+      }
     }
     for number in numbers {
       accounts.append((number, ledger.accounts.key(number), ledger.accounts.state(number)))
@@ -102,9 +105,7 @@ extension LedgerState {
     turnovers = excerpt.turnovers
     var numbers: [Int: UInt32] = [:]
     for (number, key, state) in excerpt.accounts where numbers[number] == nil {
-      let own = accounts.open(key)
-      accounts.set(state, of: own)
-      numbers[number] = UInt32(own)
+      numbers[number] = UInt32(accounts.open(key, state))
     }
     func renumbered(_ number: Int) -> UInt32 {
       guard let own = numbers[number] else { preconditionFailure("a step keeps its accounts") }

@@ -69,30 +69,27 @@ extension LedgerState {
     currencies.filter { accounts.find(name, $0) != nil }
   }
 
-  /// Returns up to `limit` accounts with one of the prefixes that follow `cursor`, in ascending
+  /// Returns up to `limit` accounts in one of the ranges that follow `cursor`, in ascending
   /// order, that pass the filter. `next` is the cursor for the rest, or nil at the end.
   ///
   /// Looks at `visitedCountMax` accounts at most, so a page may be short. Precondition: the
-  /// prefixes ascend, and none begins another. See ``arrangeAccounts(atMost:)``.
+  /// ranges ascend, and do not overlap. See ``arrangeAccounts(atMost:)``.
   package mutating func accounts(
-    prefixes: [[UInt8]], filter: AccountFilter, after cursor: AccountKey?, limit: Int,
+    in ranges: [NameRange], filter: AccountFilter, after cursor: AccountKey?, limit: Int,
     visitedCountMax: Int = 100_000
   ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
-    assert(
-      zip(prefixes, prefixes.dropFirst()).allSatisfy {
-        $0.lexicographicallyPrecedes($1) && !$1.starts(with: $0)
-      }, "the prefixes must be sorted and must not overlap")
+    assert(ranges == NameRange.merged(ranges), "the ranges must be sorted and must not overlap")
     _ = accounts.arrange(atMost: .max)
     var page: [(key: AccountKey, state: AccountState)] = []
     var visitedCount = 0
     var last = 0
     var next = AccountKey?.none
-    for prefix in prefixes where next == nil {
+    for range in ranges where next == nil {
       accounts.visitInOrder { number in
         let key = accounts.key(number)
-        return key.name.lexicographicallyPrecedes(prefix) || cursor.map { key <= $0 } ?? false
+        return key.name.lexicographicallyPrecedes(range.start) || cursor.map { key <= $0 } ?? false
       } _: { number in
-        guard accounts.name(number).starts(with: prefix) else { return false }
+        guard range.contains(accounts.name(number)) else { return false }
         let isWanted = filter.passes(
           accounts.name(number), accounts.currency(number), accounts.stateWithoutAllowance(number))
         if isWanted && page.count == limit || visitedCount == visitedCountMax {
@@ -130,31 +127,31 @@ extension LedgerState {
   /// Returns the totals of all accounts, by currency.
   package func totals() -> [AccountTotal] { totals(of: 0..<accounts.count) }
 
-  /// Returns the totals of the accounts that have one of the prefixes and match the pattern, by
-  /// currency. The work grows with the number of accounts that have one of the prefixes.
+  /// Returns the totals of the accounts in the ranges that match the pattern, by currency. The
+  /// work grows with the number of accounts in the ranges.
   ///
-  /// Precondition: none of the prefixes begins another. Unless the only prefix is empty, see
+  /// Precondition: the ranges do not overlap. Unless they have all names, see
   /// ``arrangeAccounts(atMost:)``.
-  package mutating func totals(prefixes: [[UInt8]], pattern: AccountPattern?) -> [AccountTotal] {
-    if prefixes != [[]], let numbers = fewAccounts(with: prefixes) {
+  package mutating func totals(in ranges: [NameRange], pattern: AccountPattern?) -> [AccountTotal] {
+    if ranges != [.all], let numbers = fewAccounts(in: ranges) {
       return totals(of: numbers) { pattern?.matches($0) ?? true }
     }
     return totals(of: 0..<accounts.count) { name in
-      prefixes.contains { name.starts(with: $0) } && pattern?.matches(name) ?? true
+      ranges.contains { $0.contains(name) } && pattern?.matches(name) ?? true
     }
   }
 
-  /// Returns the numbers of the accounts with one of the prefixes, or nil if they are more than an
+  /// Returns the numbers of the accounts in one of the ranges, or nil if they are more than an
   /// eighth of the ledger. It is then faster to read all accounts in memory order.
-  private mutating func fewAccounts(with prefixes: [[UInt8]]) -> [Int]? {
+  private mutating func fewAccounts(in ranges: [NameRange]) -> [Int]? {
     _ = accounts.arrange(atMost: .max)
     let countMax: Int = accounts.count / 8
     var numbers: [Int] = []
-    for prefix in prefixes {
+    for range in ranges {
       accounts.visitInOrder {
-        accounts.name($0).lexicographicallyPrecedes(prefix)
+        accounts.name($0).lexicographicallyPrecedes(range.start)
       } _: { number in
-        guard numbers.count <= countMax, accounts.name(number).starts(with: prefix) else {
+        guard numbers.count <= countMax, range.contains(accounts.name(number)) else {
           return false
         }
         numbers.append(number)
@@ -182,28 +179,28 @@ extension LedgerState {
   /// Returns up to `limit` branches of `prefix` that follow `cursor`, in ascending order. `next` is
   /// the cursor for the rest, or nil at the end. Reads all accounts if the branches have many.
   ///
-  /// Only accounts with one of `allowed` count. Precondition: these begin with `prefix`, ascend,
-  /// and none begins another. See ``arrangeAccounts(atMost:)``.
+  /// Only accounts in `allowed` count. Precondition: these ranges begin with `prefix`, ascend,
+  /// and do not overlap. See ``arrangeAccounts(atMost:)``.
   package mutating func branches(
-    of prefix: [UInt8], within allowed: [[UInt8]], after cursor: [UInt8]?, limit: Int,
+    of prefix: [UInt8], within allowed: [NameRange], after cursor: [UInt8]?, limit: Int,
     visitedCountMax: Int = 10_000
   ) -> (branches: [AccountBranch], next: [UInt8]?) {
     _ = accounts.arrange(atMost: .max)
     var branches: [AccountBranch] = []
     var passed = cursor.map { AccountBranch($0, prefixCount: prefix.count) }
-    func visit(_ first: [UInt8], after passed: AccountBranch?, _ body: (Int) -> Bool) {
+    func visit(_ range: NameRange, after passed: AccountBranch?, _ body: (Int) -> Bool) {
       accounts.visitInOrder { number in
         let name = accounts.name(number)
-        return name.lexicographicallyPrecedes(first)
+        return name.lexicographicallyPrecedes(range.start)
           || passed.map { name.lexicographicallyPrecedes($0.name) || $0.has(name) } ?? false
       } _: {
-        accounts.name($0).starts(with: first) && body($0)
+        range.contains(accounts.name($0)) && body($0)
       }
     }
-    for first in allowed {
+    for range in allowed {
       while branches.count <= limit {
         var found: AccountBranch?
-        visit(first, after: passed) { number in
+        visit(range, after: passed) { number in
           found = AccountBranch(accounts.name(number), prefixCount: prefix.count)
           return false
         }
@@ -224,8 +221,8 @@ extension LedgerState {
       return true
     }
     var visitedCount = 0
-    for first in allowed {
-      visit(first, after: cursor.map { AccountBranch($0, prefixCount: prefix.count) }) { number in
+    for range in allowed {
+      visit(range, after: cursor.map { AccountBranch($0, prefixCount: prefix.count) }) { number in
         visitedCount += 1
         return visitedCount <= visitedCountMax && add(number)
       }
@@ -234,7 +231,7 @@ extension LedgerState {
     // Visit the accounts in memory order, which is many times faster than name order.
     branches = empty
     for number in 0..<accounts.count
-    where allowed.contains(where: { accounts.name(number).starts(with: $0) }) {
+    where allowed.contains(where: { $0.contains(accounts.name(number)) }) {
       _ = add(number)
     }
     return (branches, next)

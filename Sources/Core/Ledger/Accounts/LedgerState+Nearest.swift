@@ -1,3 +1,4 @@
+package import LedgerRecords
 import PlainText
 
 /// Finding the account that a mistyped name means.
@@ -9,8 +10,8 @@ extension LedgerState {
   /// corrects one part between slashes after the other, and looks only at neighbours in the order
   /// of names.
   ///
-  /// Only accounts with one of `allowed` count. See ``arrangeAccounts(atMost:)``.
-  package mutating func nearestName(to name: [UInt8], within allowed: [[UInt8]]) -> [UInt8]? {
+  /// Only accounts in `allowed` count. See ``arrangeAccounts(atMost:)``.
+  package mutating func nearestName(to name: [UInt8], within allowed: [NameRange]) -> [UInt8]? {
     _ = accounts.arrange(atMost: .max)
     func distance(_ left: some Collection<UInt8>, _ right: some Collection<UInt8>) -> Int {
       Spelling.distance(
@@ -40,23 +41,20 @@ extension LedgerState {
   /// Returns the parts with a beginning that follow `prefix` in names, each with its slash if it
   /// has one.
   private func parts(
-    after prefix: [UInt8], beginning: ArraySlice<UInt8>, within allowed: [[UInt8]]
+    after prefix: [UInt8], beginning: ArraySlice<UInt8>, within allowed: [NameRange]
   ) -> [[UInt8]] {
     var parts: [[UInt8]] = []
-    let start = prefix + beginning
-    for first in allowed.compactMap({
-      start.starts(with: $0) ? start : $0.starts(with: start) ? $0 : nil
-    }) {
+    for range in allowed.compactMap(NameRange(prefix: prefix + beginning).intersection) {
       var passed: AccountBranch?
       while parts.count < Self.comparedCountMax {
         var next: AccountBranch?
         accounts.visitInOrder { number in
           let name = accounts.name(number)
-          return name.lexicographicallyPrecedes(first)
+          return name.lexicographicallyPrecedes(range.start)
             || passed.map { name.lexicographicallyPrecedes($0.name) || $0.has(name) } ?? false
         } _: { number in
           let name = accounts.name(number)
-          if name.starts(with: first) { next = AccountBranch(name, prefixCount: prefix.count) }
+          if range.contains(name) { next = AccountBranch(name, prefixCount: prefix.count) }
           return false
         }
         guard let next else { break }

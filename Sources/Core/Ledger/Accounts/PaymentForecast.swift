@@ -9,11 +9,12 @@ package struct PaymentForecast: ~Copyable {
   private var ledger: LedgerState
   private var overlay = Overlay()
 
-  /// Creates a forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`.
-  package init(opensAccounts: Bool, allowsOverdrafts: Bool, seed: UInt64) {
+  /// Creates a forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`
+  /// of a policy. It takes payments for ones without credentials.
+  package init(_ policy: ClusterPolicy, seed: UInt64) {
     ledger = LedgerState(seed: seed)
-    ledger.cluster.setPolicy(.accountsOpen, to: opensAccounts ? 1 : 0, at: .zero)
-    ledger.cluster.setPolicy(.overdraft, to: allowsOverdrafts ? 1 : 0, at: .zero)
+    ledger.cluster.setPolicy(.featureLevel, to: FeatureLevel.current, at: .zero)
+    for key in AccountRules.keys { ledger.cluster.setPolicy(key, to: policy[key], at: .zero) }
   }
 
   /// Adds an account. Precondition: it was not added before.
@@ -23,9 +24,8 @@ package struct PaymentForecast: ~Copyable {
     precondition(ledger.accounts.find(key.name, key.currency) == nil, "the account is new")
     // The table keeps held sums only for an account that has open holds.
     let holdCount: UInt32 = sums.heldIn == 0 && sums.heldOut == 0 ? 0 : 1
-    ledger.accounts.set(
-      AccountState(sums: sums, terms: terms, openHoldCount: holdCount, allowances: allowances),
-      of: ledger.accounts.open(key))
+    _ = ledger.accounts.open(
+      key, AccountState(sums: sums, terms: terms, openHoldCount: holdCount, allowances: allowances))
   }
 
   /// Applies a payment, or returns why the ledger would reject it.

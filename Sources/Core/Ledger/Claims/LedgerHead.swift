@@ -24,7 +24,7 @@ package struct LedgerHead: Sendable {
       movementCount, accountCount, openHoldCount, unstartedCount,
     ]
     return [
-      ("digest", digest.bytes), part("rules") { cluster.encode(into: &$0) },
+      ("digest", digest.bytes), part("rules") { cluster.encode(into: &$0, isCanonical: true) },
       part("currencies") { currencies.encode(into: &$0) },
       part("counts") { for number in numbers { $0.integer(number) } },
       part("outcomes") { outcomes.encode(into: &$0) },

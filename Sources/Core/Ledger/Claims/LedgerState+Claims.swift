@@ -127,7 +127,7 @@ extension LedgerState {
       currencyList[like: currency] == currency, number < head.accountCount,
       claimed?.ownNumbers.updateValue(accounts.count, forKey: number) == nil
     else { return false }
-    accounts.set(state, of: accounts.open(AccountKey(name: name, currency: currency)))
+    _ = accounts.open(AccountKey(name: name, currency: currency), state)
     hidden.numbers.append(number)
     return true
   }

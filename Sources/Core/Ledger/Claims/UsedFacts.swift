@@ -133,6 +133,15 @@ extension LedgerState {
       if let number = slot.number, slot.newKey == nil { used.note(number, in: accounts) }
     }
     for (key, _) in overlay.newKeys { used.absent.insert(key) }
+    for name in overlay.soughtNames {
+      for currency in currencies {
+        if let number = accounts.find(name, currency) {
+          used.note(number, in: accounts)
+        } else {
+          used.absent.insert(AccountKey(name: name, currency: currency))
+        }
+      }
+    }
     self.used = used
   }
 

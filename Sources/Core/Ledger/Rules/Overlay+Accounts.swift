@@ -3,17 +3,24 @@ import Bytes
 
 /// The rules of accounts, currencies and periods.
 extension Overlay {
-  mutating func openAccount(_ opening: OpenAccount, over ledger: borrowing LedgerState)
-    throws(Rejection)
-  {
+  /// Opens an account. One that is adopted keeps its state, and whatever the opening leaves out.
+  mutating func openAccount(
+    _ opening: OpenAccount, by principal: [UInt8]?, over ledger: borrowing LedgerState
+  ) throws(Rejection) {
     let slot = slot(opening.account, over: ledger)
     try checkDecimals(of: opening.account.currency, over: ledger)
-    guard slots[slot].state == nil else { throw Rejection(.accountExists) }
-    try checkRoom(for: 1, over: ledger)
-
     var terms = AccountTerms()
+    if let state = slots[slot].state {
+      try checkAdoption(of: state, named: opening.account.name, by: principal, over: ledger)
+      terms = state.terms
+      terms.isUnopened = false
+      terms.version &+= 1
+    } else {
+      try checkRoom(for: 1, over: ledger)
+    }
+
     terms.floor = opening.floor
-    terms.ceiling = opening.ceiling
+    terms.ceiling = opening.ceiling ?? terms.ceiling
     if opening.metadata != nil { terms.metadataSequence = sequence }
     openIfNew(slot, over: ledger)
     set(terms, of: slot)
@@ -24,10 +31,13 @@ extension Overlay {
     _ change: ChangeAccount, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let slot = slot(change.account, over: ledger)
-    guard let state = slots[slot].state else { throw Rejection(.unknownAccount) }
+    guard let state = slots[slot].state else { throw unknown(slot, nil, over: ledger) }
     var terms = state.terms
     guard change.expectedVersion ?? terms.version == terms.version else {
       throw Rejection(.versionDiffers)
+    }
+    if ledger.cluster.hasSafeDefaults, !change.lifts, change.status?.weakens(terms.status) == true {
+      throw Rejection(.stateStricter)
     }
     if change.status == .closed, checksLimits(of: slot, over: ledger) {
       guard state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
@@ -35,6 +45,7 @@ extension Overlay {
     }
 
     if let floor = change.floor { terms.floor = floor }
+    if terms.floor != .byRule { terms.isUnopened = false }
     if let ceiling = change.ceiling { terms.ceiling = ceiling }
     if let status = change.status { terms.status = status }
     if let metadata = change.metadata {
@@ -57,7 +68,7 @@ extension Overlay {
   mutating func check(_ check: CheckOperation, over ledger: borrowing LedgerState) throws(Rejection)
   {
     let slot = slot(check.account, over: ledger)
-    guard let sums = slots[slot].state?.sums else { throw Rejection(.unknownAccount) }
+    guard let sums = slots[slot].state?.sums else { throw unknown(slot, nil, over: ledger) }
     for (field, value) in check.conditions {
       let holds =
         switch field {

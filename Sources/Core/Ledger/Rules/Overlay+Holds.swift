@@ -64,14 +64,17 @@ extension Overlay {
     let parties = parties(of: hold, over: ledger)
     let currency = slots[parties.sender].currency
     let remaining = hold.remainingUnits
+    let mayExceed: Bool =
+      step.isForced && (member == lastForcedRest || !ledger.cluster.hasSafeDefaults)
     let shared: Int128? = try rest(for: step, in: currency).map {
-      step.isForced ? $0 : min($0, remaining)
+      mayExceed ? $0 : min($0, remaining)
     }
     let moved: Int128 = if let shared { shared } else { try asked(step, currency) ?? remaining }
     take(moved, for: step)
     guard moved <= remaining || step.isForced else { throw Rejection(.aboveHold) }
-    try slots[parties.sender].state?.checkOpen(as: .sender, for: step)
-    try slots[parties.receiver].state?.checkOpen(as: .receiver, for: step)
+    if moved > remaining { try checkKnown(parties, over: ledger) }
+    try slots[parties.sender].state?.checkOpen(as: .sender, for: step, in: ledger.cluster)
+    try slots[parties.receiver].state?.checkOpen(as: .receiver, for: step, in: ledger.cluster)
     if moved > remaining {
       guard hold.usedUnits + moved <= currency.minorUnitsMax else {
         throw Rejection(.balanceOverflow)

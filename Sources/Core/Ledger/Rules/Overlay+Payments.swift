@@ -34,7 +34,13 @@ extension Overlay {
     throws(Rejection) -> Int128
   {
     guard step.rest != nil, let asked = try rest(for: step, in: step.currency) else {
-      return balanced(step.minorUnits, step.balancing, between: parties, over: ledger)
+      guard step.isAll, ledger.cluster.hasSafeDefaults else {
+        return balanced(step.minorUnits, step.balancing, between: parties, over: ledger)
+      }
+      // The record has the receiving node's limit as its amount.
+      let all: Int128 = balanced(.max, step.balancing, between: parties, over: ledger)
+      guard all <= step.minorUnits else { throw Rejection(.aboveAmountMax) }
+      return all
     }
     let amount: Int128 = balanced(asked, step.balancing, between: parties, over: ledger)
     guard amount <= step.currency.minorUnitsMax else { throw Rejection(.balanceOverflow) }
@@ -73,13 +79,14 @@ extension Overlay {
 
     guard parties.sender != parties.receiver else { throw Rejection(.sameAccount) }
     try checkDecimals(of: slots[parties.sender].currency, over: ledger)
-    if !ledger.cluster.opensAccounts {
-      guard found.0 != nil else { throw Rejection(.unknownAccount, of: .sender) }
-      guard found.1 != nil else { throw Rejection(.unknownAccount, of: .receiver) }
-    }
-    try from.checkOpen(as: .sender, for: step)
-    try to.checkOpen(as: .receiver, for: step)
-    guard step.isForced || from.floorAllows(amount, needsFunds: ledger.cluster.needsFunds) else {
+    // A refund only reverses what the rules have allowed.
+    if step.action != .refund { try checkKnown(parties, over: ledger) }
+    try from.checkOpen(as: .sender, for: step, in: ledger.cluster)
+    try to.checkOpen(as: .receiver, for: step, in: ledger.cluster)
+    let isApart: Bool =
+      ledger.cluster.separatesUnopened && (found.0 == nil || from.terms.isUnopened)
+    let needsFunds: Bool = ledger.cluster.needsFunds && !isApart
+    guard step.isForced || from.floorAllows(amount, needsFunds: needsFunds) else {
       throw Rejection(.insufficientFunds)
     }
     if from.allowances != nil { try spend(amount, for: step, from: parties.sender, over: ledger) }
@@ -116,7 +123,8 @@ extension Overlay {
         guard step.originalMember == nil,
           ledger.cluster.policy[.featureLevel] >= FeatureLevel.originalMembers
         else { throw error }
-        throw Rejection(error.code, of: error.faulty, originalMember: facts.id.member)
+        throw Rejection(
+          error.code, of: error.faulty, originalMember: facts.id.member, hints: error.hints)
       }
 
       post(.refund, units, between: (sender, receiver))

@@ -10,11 +10,12 @@ extension Overlay {
   mutating func apply(
     _ event: DecodedEvent, in records: borrowing RawSpan, over ledger: borrowing LedgerState
   ) throws(Rejection) {
+    hasPrincipal = event.hasPrincipal
     guard event.isEnveloped else {
       var payment = DecodedStep(OperationStep(.pay))
       payment.stated.minorUnits = Int128(event.amount)
       payment.parties = event.parties
-      return try apply(payment, of: event.key, in: records, over: ledger)
+      return try apply(payment, of: event.key, by: RecordRange(), in: records, over: ledger)
     }
     let operation = ledger.operations[Int(event.amount)]
     if let date = operation.valueDate, let closed = ledger.cluster.closedThrough, date <= closed,
@@ -22,11 +23,21 @@ extension Overlay {
     {
       throw Rejection(.periodClosed)
     }
-    if !operation.scope.isEmpty { scope = OperationScope(operation.scope, in: records) }
+    if !operation.scope.isEmpty {
+      scope = OperationScope(operation.scope, in: records)
+      scope?.matchesAnyText = !ledger.cluster.hasSafeDefaults
+    }
     for place in operation.steps {
       let step = ledger.decodedSteps[place]
       member = step.stated.member.map { Int($0) }
-      do throws(Rejection) { try apply(step, of: event.key, in: records, over: ledger) } catch {
+      if lastForcedRest == nil, step.stated.isForcedCaptureOfRest {
+        for later in operation.steps where ledger.decodedSteps[later].stated.isForcedCaptureOfRest {
+          lastForcedRest = ledger.decodedSteps[later].stated.member.map { Int($0) }
+        }
+      }
+      do throws(Rejection) {
+        try apply(step, of: event.key, by: operation.principal, in: records, over: ledger)
+      } catch {
         if member ?? 0 > 0, ledger.canary.contains(.appliesPartOfGroup) { continue }
         throw Rejection(
           error.code, of: error.faulty, member: member, originalMember: error.originalMember,
@@ -38,7 +49,8 @@ extension Overlay {
 
   /// Applies one step. `key` is the id of the operation that contains it.
   private mutating func apply(
-    _ decoded: DecodedStep, of key: TransactionKey, in records: borrowing RawSpan,
+    _ decoded: DecodedStep, of key: TransactionKey, by principal: RecordRange,
+    in records: borrowing RawSpan,
     over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let step = decoded.stated
@@ -58,7 +70,9 @@ extension Overlay {
       try adjust(step, of: original, expecting: ExpectedTotal(step, in: records), over: ledger)
     case .void: release(try usableHold(step, of: original, over: ledger), as: .voided, over: ledger)
     case .refund: try refund(step, of: original, over: ledger)
-    case .openAccount: try openAccount(step.decoded(in: records), over: ledger)
+    case .openAccount:
+      let client: [UInt8]? = principal.isEmpty ? nil : principal.array(in: records)
+      try openAccount(step.decoded(in: records), by: client, over: ledger)
     case .changeAccount: try change(step.decoded(in: records), over: ledger)
     case .defineCurrency: try define(step.decoded(in: records), over: ledger)
     case .check: try check(step.decoded(in: records), over: ledger)

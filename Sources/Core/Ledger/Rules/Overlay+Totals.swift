@@ -39,3 +39,7 @@ extension Overlay {
     guard total?.left?.minorUnits ?? 0 == 0 else { throw Rejection(.totalNotReached) }
   }
 }
+
+extension OperationStep {
+  var isForcedCaptureOfRest: Bool { isForced && action == .capture && rest != nil }
+}

@@ -52,12 +52,19 @@ struct Overlay: Sendable {
 
   /// Whether a step of the operation is forced.
   var isForced: Bool = false
+  /// Whether the operation's request had credentials.
+  var hasPrincipal: Bool = false
+  /// The names of which the operation has asked whether any currency has opened them.
+  var soughtNames: [[UInt8]] = []
   /// The last day that the operation closes.
   var closedThrough: Day?
   /// The position of the current member in its group, or nil outside a group.
   var member: Int?
   /// The total of the current group, from its first leg that shares it.
   var total: SharedTotal?
+  /// The last leg of the current group that is a forced capture of the rest. Only that one takes
+  /// more than its hold has reserved.
+  var lastForcedRest: Int?
   /// The accounts whose holds and payments the current operation may refer to, or nil for all.
   var scope: OperationScope?
 
@@ -74,7 +81,9 @@ struct Overlay: Sendable {
     holdCountChange = 0
     closedThrough = nil
     isForced = false
+    hasPrincipal = false
     total = nil
+    lastForcedRest = nil
     slots.removeAll(keepingCapacity: true)
     entries.removeAll(keepingCapacity: true)
     steps.removeAll(keepingCapacity: true)
@@ -86,6 +95,7 @@ struct Overlay: Sendable {
     if !turnovers.isEmpty { turnovers.removeAll(keepingCapacity: true) }
     guard !newKeys.isEmpty else { return }
     newKeys.removeAll(keepingCapacity: true)
+    soughtNames.removeAll(keepingCapacity: true)
     openedSlots.removeAll(keepingCapacity: true)
   }
 
@@ -159,7 +169,7 @@ struct Overlay: Sendable {
   /// trace, so it must not disclose a balance that its client may neither read nor spend.
   mutating func checksLimits(of slot: Int, over ledger: borrowing LedgerState) -> Bool {
     guard let checkedPrefixes, case let name = name(of: slot, over: ledger),
-      !checkedPrefixes.contains(where: { name.starts(with: $0) })
+      !checkedPrefixes.contains(where: { AccessRule.covers($0, name) })
     else { return true }
     unchecked.append(name)
     return false
@@ -200,9 +210,11 @@ struct Overlay: Sendable {
     if let place { turnovers[place].total = total } else { turnovers.append((currency, total)) }
   }
 
+  /// Creates an account by use, unless it exists.
   mutating func openIfNew(_ slot: Int, over ledger: borrowing LedgerState) {
     guard slots[slot].state == nil else { return }
     slots[slot].state = AccountState()
+    slots[slot].state?.terms.isUnopened = ledger.cluster.hasSafeDefaults
     slots[slot].number = ledger.accounts.count + openedSlots.count
     openedSlots.append(slot)
     fix(slots[slot].currency, over: ledger)
@@ -281,7 +293,10 @@ extension LedgerState {
     for currency in overlay.currencies { currencyList.insert(currency) }
     for (currency, total) in overlay.turnovers { turnovers[currency] = total }
     for slot in overlay.openedSlots {
-      if let place = overlay.slots[slot].newKey { _ = accounts.open(overlay.newKeys[place].key) }
+      guard let place = overlay.slots[slot].newKey, let state = overlay.slots[slot].state else {
+        continue
+      }
+      _ = accounts.open(overlay.newKeys[place].key, state)
     }
     for slot in overlay.slots {
       if let number = slot.number, let state = slot.state { accounts.set(state, of: number) }

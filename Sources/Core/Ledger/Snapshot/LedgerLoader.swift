@@ -11,6 +11,8 @@ package struct LedgerLoader: ~Copyable {
   /// Total size of all pieces, bytes.
   private let byteCount: UInt64
   private var hasFacts = false
+  /// The events that the skipped pieces of a bitmap cover. Each of its items has 2^16.
+  private var skippedEventCount: UInt64 = 0
   private var hasResults = false
   private var hasSteps = false
   private var lastStep = StepID(rawValue: 0)
@@ -49,7 +51,9 @@ package struct LedgerLoader: ~Copyable {
     case .accounts:
       try ledger.accounts.load(itemCount, from: &reader, in: piece, head)
       if ledger.accounts.count == Int(head.accountCount) { try ledger.accounts.endLoading() }
-    case .applied: try ledger.bitmap?.load(itemCount, from: &reader, in: piece, head)
+    case .applied:
+      _ = try reader.skip(reader.remaining)
+      skippedEventCount += UInt64(itemCount) << 16
     case .transactions: try ledger.transactions.load(itemCount, from: &reader, in: piece, head)
     case .results: hasResults = try ledger.results.load(itemCount, from: &reader, in: piece, head)
     case .steps:
@@ -62,7 +66,7 @@ package struct LedgerLoader: ~Copyable {
   private borrowing func due(_ head: LedgerSnapshotHead) -> LedgerSnapshot.PieceKind? {
     if !hasFacts { return .cluster }
     if ledger.accounts.count < Int(head.accountCount) { return .accounts }
-    if ledger.bitmap?.count ?? .max < head.counts.events { return .applied }
+    if head.hasBitmap, skippedEventCount < head.counts.events { return .applied }
     if ledger.transactions.count < Int(head.transactionCount) { return .transactions }
     if !hasResults { return .results }
     return hasSteps ? nil : .steps
@@ -82,7 +86,6 @@ extension LedgerState {
     currencyFacts = head.currencies
     old.evictedThrough = head.evictedThrough
     (old.evictedIDs, old.allIDs) = (head.evictedIDs, head.evictedIDs)
-    if !head.hasBitmap { bitmap = nil }
     counts = head.counts
     lastSequence = head.lastSequence
     digest = head.digest
@@ -180,28 +183,5 @@ extension TransactionEntry {
   var isStorable: Bool {
     guard let code = OutcomeCode(rawValue: codeNumber) else { return false }
     return code == .applied || code.isRejection && code != .idReused
-  }
-}
-
-extension AppliedBitmap {
-  fileprivate mutating func load(
-    _ itemCount: Int, from reader: inout ByteReader, in piece: borrowing RawSpan,
-    _ head: LedgerSnapshotHead
-  ) throws(DecodeError) {
-    for _ in 0..<itemCount {
-      guard count < head.counts.events else {
-        throw .invalidField("ledger.applied", offset: reader.offset)
-      }
-      let start = reader.offset
-      let eventCount = min(Self.chunkEventCount, head.counts.events - count)
-      let exceptionCount = Int(try reader.integer(UInt32.self, in: piece))
-      let words = try (0..<min(exceptionCount, Self.listedCountMax)).map { _ throws(DecodeError) in
-        try reader.integer(UInt16.self, in: piece)
-      }
-      guard let chunk = Chunk(count: exceptionCount, words: words, eventCount: Int(eventCount))
-      else { throw .invalidField("ledger.applied", offset: start) }
-      chunks.append(chunk)
-      count += eventCount
-    }
   }
 }

@@ -5,7 +5,9 @@ import Bytes
 /// be checked and read separately.
 package enum LedgerSnapshot {
   /// The format version in the first piece.
-  static func version(hasBitmap: Bool) -> UInt8 { hasBitmap ? 14 : 15 }
+  static let version: UInt8 = 15
+  /// The version that also has a bitmap of the applied events. Saved states in backups may have it.
+  static let versionWithBitmap: UInt8 = 14
   /// Most bytes of one piece.
   package static let pieceByteCountMax = 1 << 20
   /// Size of a piece's header: kind, zeros, and number of items.
@@ -44,8 +46,8 @@ struct LedgerSnapshotHead {
   var evictedThrough: EventSequence
   var evictedIDs: EvictedIDs
   var currencies = CurrencyFacts()
-  /// Whether the snapshot has an ``AppliedBitmap``.
-  var hasBitmap: Bool
+  /// Whether the snapshot that was read has a bitmap, which the loader skips.
+  private(set) var hasBitmap = false
 
   /// Without the currencies that are wide or have a turnover, which follow at its end.
   static let byteCount = 8 + 8 + 8 + 32 + 5 * 8 + 3 * 8 + Currency.codeCount + EvictedIDs.byteCount
@@ -62,13 +64,12 @@ extension LedgerSnapshotHead {
     evictedThrough = ledger.old.evictedThrough
     evictedIDs = ledger.old.allIDs
     currencies = ledger.currencyFacts
-    hasBitmap = ledger.bitmap != nil
   }
 
   func encode() -> [UInt8] {
     var writer = ByteWriter(capacity: Self.byteCount)
     writer.integer(LedgerSnapshot.PieceKind.head.rawValue)
-    writer.integer(LedgerSnapshot.version(hasBitmap: hasBitmap))
+    writer.integer(LedgerSnapshot.version)
     writer.integer(UInt16(0))
     writer.integer(UInt32(1))
     writer.integer(seed)
@@ -98,8 +99,8 @@ extension LedgerSnapshotHead {
     var reader = ByteReader(piece)
     guard piece.byteCount >= Self.byteCount else { throw .truncated(offset: piece.byteCount) }
     let opening = try reader.integer(UInt64.self, in: piece)
-    hasBitmap = UInt8(truncatingIfNeeded: opening >> 8) == LedgerSnapshot.version(hasBitmap: true)
-    let version: UInt64 = UInt64(LedgerSnapshot.version(hasBitmap: hasBitmap))
+    hasBitmap = UInt8(truncatingIfNeeded: opening >> 8) == LedgerSnapshot.versionWithBitmap
+    let version = UInt64(hasBitmap ? LedgerSnapshot.versionWithBitmap : LedgerSnapshot.version)
     let expected = UInt64(LedgerSnapshot.PieceKind.head.rawValue) | version << 8 | 1 << 32
     guard opening == expected else { throw .invalidField("ledger.version", offset: 0) }
     seed = try reader.integer(UInt64.self, in: piece)

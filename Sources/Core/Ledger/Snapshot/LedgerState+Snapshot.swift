@@ -17,7 +17,6 @@ extension LedgerState {
     var pieces = PieceBuffer()
     try cluster.write(to: &pieces, emit)
     try accounts.write(to: &pieces, emit)
-    try bitmap?.write(to: &pieces, emit)
     try transactions.recent.write(to: &pieces, emit)
     try results.write(to: &pieces, emit)
     try steps.write(to: &pieces, emit)
@@ -136,6 +135,8 @@ extension AccountState {
 
   /// The bit of the status byte that says that allowances follow.
   private static var allowanceFlag: UInt8 { 0x80 }
+  /// The bit of the status byte that says that the account was never opened.
+  private static var unopenedFlag: UInt8 { 0x40 }
 
   func encode(into writer: inout ByteWriter) {
     writer.append(atMost: Self.byteCountMax) { write(to: &$0) }
@@ -148,7 +149,9 @@ extension AccountState {
     output.varint(sums.entryCount)
     output.floor(terms.floor)
     output.ceiling(terms.ceiling)
-    output.integer(terms.status.rawValue | (allowances == nil ? 0 : Self.allowanceFlag))
+    let flags: UInt8 =
+      (allowances == nil ? 0 : Self.allowanceFlag) | (terms.isUnopened ? Self.unopenedFlag : 0)
+    output.integer(terms.status.rawValue | flags)
     allowances?.write(to: &output)
     output.varint(terms.version)
     output.varint(terms.metadataSequence.rawValue)
@@ -165,10 +168,12 @@ extension AccountState {
     terms.floor = try reader.floor(in: bytes)
     terms.ceiling = try reader.ceiling(in: bytes)
     let byte: UInt8 = try reader.integer(UInt8.self, in: bytes)
-    guard let status = AccountStatus(rawValue: byte & ~Self.allowanceFlag) else {
+    guard let status = AccountStatus(rawValue: byte & ~(Self.allowanceFlag | Self.unopenedFlag))
+    else {
       throw .invalidField("operation.choice", offset: reader.offset - 1)
     }
     terms.status = status
+    terms.isUnopened = byte & Self.unopenedFlag != 0
     if byte & Self.allowanceFlag != 0 { allowances = try Allowances(from: &reader, in: bytes) }
     terms.version = try reader.varint(in: bytes)
     terms.metadataSequence = EventSequence(try reader.varint(in: bytes))
@@ -184,27 +189,6 @@ extension ByteReader {
   mutating func wideVarint(in bytes: borrowing RawSpan) throws(DecodeError) -> Int128 {
     let (low, high) = (try varint(in: bytes), try varint(in: bytes))
     return Int128(truncatingIfNeeded: UInt128(high) << 64 | UInt128(low))
-  }
-}
-
-extension AppliedBitmap {
-  /// Writes the chunks.
-  borrowing func write<E: Error>(
-    to pieces: inout PieceBuffer, _ emit: (borrowing RawSpan) throws(E) -> Void
-  ) throws(E) {
-    pieces.start(.applied)
-    for chunk in chunks {
-      let byteCount = 4 + 2 * chunk.words.count
-      try pieces.reserve(byteCount, emit)
-      pieces.append(byteCount) { target in
-        target.storeBytes(of: UInt32(chunk.count).littleEndian, as: UInt32.self)
-        for (place, word) in chunk.words.enumerated() {
-          target.storeBytes(of: word.littleEndian, toByteOffset: 4 + 2 * place, as: UInt16.self)
-        }
-        return byteCount
-      }
-    }
-    try pieces.finish(emit)
   }
 }
 

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 
 /// Compares a ledger from a snapshot, and its files of ids, with a replay of the whole log.
@@ -81,7 +82,6 @@ extension LedgerState {
     head.transactionCount = 0
     head.evictedThrough = .zero
     head.evictedIDs = EvictedIDs()
-    head.hasBitmap = false
     var bytes = head.encode()
     var parts = [(name: String, digest: Digest256)]()
     var pieces = PieceBuffer()
@@ -91,7 +91,9 @@ extension LedgerState {
       bytes = []
     }
     end("digest, counts and currencies")
-    cluster.write(to: &pieces, take)
+    var facts = ByteWriter()
+    cluster.encode(into: &facts, isCanonical: true)
+    bytes = facts.bytes
     end("members, rules, permissions and API keys")
     accounts.write(to: &pieces, take)
     end("accounts")

@@ -44,6 +44,7 @@ struct AccountTable: ~Copyable {
   /// slot.
   var positions: FlatStorage<UInt64>
   var mask: UInt32
+  var openedNames = OpenedNames()
   /// The accounts in the order of their names. New ones follow with ``arrange(atMost:)``.
   private var order = AccountOrder()
   let hasher: NameHasher
@@ -177,15 +178,15 @@ struct AccountTable: ~Copyable {
         || names.equals(account.nameOffset, name.range, of: records))
   }
 
-  /// Opens an account, and returns its number. Precondition: it is new, and there is room.
-  mutating func open(_ key: AccountKey) -> Int {
+  /// Adds an account, and returns its number. Precondition: it is new, and there is room.
+  mutating func open(_ key: AccountKey, _ state: AccountState) -> Int {
     let text = key.name
     let bytes = text.span.bytes
     let mark = makeMark(of: key.currency)
     let name = hasher.name(0..<bytes.byteCount, in: bytes, mark)
     let place = locate(name, in: bytes, mark)
     precondition(place.number == nil && count < AccountKey.countMax)
-    append(name.range, in: bytes, key.currency, AccountState())
+    append(name.range, in: bytes, key.currency, state)
     positions[place.slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
     if isCrowded(positions.count) { doublePlaces() }
     return accounts.count - 1
@@ -200,8 +201,9 @@ struct AccountTable: ~Copyable {
       Account(
         nameHead: NameHead(name, in: bytes), currency: mark,
         nameByteCount: UInt32(name.count), nameOffset: names.count))
-    set(state, of: accounts.count - 1)
     names.append(name, of: bytes)
+    set(state, of: accounts.count - 1)
+    if !state.terms.isUnopened { noteOpened(accounts.count - 1) }
   }
 
   private mutating func doublePlaces() {
@@ -265,6 +267,7 @@ struct AccountTable: ~Copyable {
   }
 
   mutating func set(_ state: AccountState, of number: Int) {
+    if accounts[number].terms.isUnopened, !state.terms.isUnopened { noteOpened(number) }
     set(state.sums, of: number)
     let hasAllowance: Bool = state.allowances != nil
     if hasAllowance || accounts[number].terms.hasAllowance { allowances[number] = state.allowances }

@@ -15,8 +15,8 @@ struct DecodedEvent: BitwiseCopyable {
   var hasID: Bool
   /// Whether it has an envelope. ``amount`` is then its index in ``LedgerState/operations``.
   var isEnveloped = false
-  /// Whether it is an expiry. ``amount`` is then its index in ``LedgerState/expiries``.
-  var isExpiry = false
+  /// Whether its request had credentials.
+  var hasPrincipal = false
   /// For an evicted id: 1 + the index of its entry in ``LedgerState/pastAnswers``. 0 if there
   /// is none.
   var answer: Int32 = 0
@@ -24,10 +24,13 @@ struct DecodedEvent: BitwiseCopyable {
   /// Range of a text id in the records; empty for a compact id.
   var id = RecordRange()
 
+  /// Whether it is an expiry. ``amount`` is then its index in ``LedgerState/expiries``.
+  var isExpiry: Bool { !hasID && amount >= 0 }
+
   /// An event that moves no money.
   static var noted: DecodedEvent {
     DecodedEvent(
-      position: 0, fingerprint: 0, amount: 0, key: TransactionKey(high: 0, low: 0, isText: false),
+      position: 0, fingerprint: 0, amount: -1, key: TransactionKey(high: 0, low: 0, isText: false),
       hasID: false)
   }
 }
@@ -37,11 +40,14 @@ struct DecodedOperation: BitwiseCopyable {
   let kind: EventKind
   /// Its ``OperationScope``; empty if it has none.
   let scope: RecordRange
+  /// The principal's name; empty if there is none.
+  let principal: RecordRange
   let valueDate: Day?
   private let firstStep, stepCount: Int
 
   init(_ view: OperationView, steps: Range<Int>) {
     (kind, scope, firstStep, stepCount) = (view.kind, view.scope, steps.lowerBound, steps.count)
+    principal = view.principal
     valueDate = view.valueDate
   }
 

@@ -76,7 +76,8 @@ extension LedgerState {
       decoded.appendWithinCapacity(
         DecodedEvent(
           position: transactions.position(key), fingerprint: payment.fingerprint,
-          amount: payment.amount, key: key, hasID: true, id: RecordRange(payment.idText)))
+          amount: payment.amount, key: key, hasID: true, hasPrincipal: payment.hasPrincipal,
+          id: RecordRange(payment.idText)))
       next = payment.end
     }
     offset = next
@@ -113,7 +114,7 @@ extension LedgerState {
       }
       expiries.append(try HoldExpiry(record.body, in: records))
       var decoded = DecodedEvent.noted
-      (decoded.isExpiry, decoded.amount) = (true, Int64(expiries.count - 1))
+      decoded.amount = Int64(expiries.count - 1)
       return decoded
     }
     let transfer = try TransferView(record, in: records)
@@ -127,7 +128,7 @@ extension LedgerState {
     return DecodedEvent(
       position: transactions.position(key), fingerprint: transfer.fingerprint(in: records),
       amount: transfer.amountMinorUnits, key: key, hasID: true,
-      id: RecordRange(transfer.idText))
+      hasPrincipal: !transfer.principal(in: records).isEmpty, id: RecordRange(transfer.idText))
   }
 
   @inline(never)
@@ -144,7 +145,7 @@ extension LedgerState {
     return DecodedEvent(
       position: transactions.position(key), fingerprint: view.fingerprint(in: records),
       amount: Int64(operations.count - 1), key: key, hasID: true, isEnveloped: true,
-      id: view.idText)
+      hasPrincipal: !view.principal.isEmpty, id: view.idText)
   }
 
   private mutating func gather(_ stated: OperationStep, in records: borrowing RawSpan) {

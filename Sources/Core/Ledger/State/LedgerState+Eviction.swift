@@ -109,6 +109,9 @@ extension LedgerState {
   /// Number of transactions whose ids are in files.
   package var oldTransactionCount: UInt64 { old.count }
 
+  /// Whether the log has an operation of a client, applied or not.
+  package var hasOperations: Bool { transactions.count > 0 || old.evictedThrough > .zero }
+
   /// Moves the oldest transactions to files, in small parts in proportion to `workCount` applied
   /// events and steps.
   mutating func age(_ workCount: Int) {

@@ -15,6 +15,7 @@ extension LedgerState {
     var event = decoded.start + range.lowerBound
     var sequence = EventSequence(lastSequence.next.rawValue + UInt64(range.lowerBound))
     let needsFunds = cluster.needsFunds
+    let separates: Bool = cluster.separatesUnopened
     let ignoresCeilings = canary.contains(.ignoresCeilings)
     let prefetchEnd =
       decoded.start + (accounts.isLarge ? max(decoded.count - 2 * Self.prefetchDistance, 0) : 0)
@@ -24,10 +25,14 @@ extension LedgerState {
       if event < prefetchEnd { prefetchAccounts(after: event) }
       let amount = event.pointee.amount
       let location = transactions.locate(event.pointee.key, at: event.pointee.position)
-      guard location.entry.isEmpty, accounts.accounts[sender].terms.status == .open,
+      let isApart: Bool = separates && accounts.accounts[sender].terms.isUnopened
+      guard location.entry.isEmpty,
+        isApart == (separates && accounts.accounts[receiver].terms.isUnopened),
+        !isApart || !event.pointee.hasPrincipal, accounts.accounts[sender].terms.status == .open,
         accounts.accounts[receiver].terms.status == .open,
         !accounts.accounts[sender].terms.hasAllowance,
-        accounts.stateWithoutAllowance(sender).floorAllows(Int128(amount), needsFunds: needsFunds),
+        accounts.stateWithoutAllowance(sender).floorAllows(
+          Int128(amount), needsFunds: needsFunds && !isApart),
         accounts.stateWithoutAllowance(receiver).ceilingAllows(Int128(amount)) || ignoresCeilings
       else { break }
       let debited = post(.debit, amount, to: sender, sequence)
@@ -43,7 +48,6 @@ extension LedgerState {
       sequence = EventSequence(sequence.rawValue &+ 1)
     }
     let count = decoded.start.distance(to: event) - range.lowerBound
-    bitmap?.append(applied: count)
     counts.note(.applied, count: UInt64(count))
     operationCounts[.payment, .applied] += UInt64(count)
     return range.lowerBound + count
@@ -152,7 +156,6 @@ extension LedgerState {
       outcome = Outcome(moved: overlay.entries[0].entry.statedUnits)
     }
     if outcome.code != .applied { accumulator.mix(outcome) }
-    bitmap?.append(isPayment && outcome.code == .applied)
     counts.note(isPayment ? outcome.code : .noted)
     return outcome
   }

@@ -55,7 +55,6 @@ package struct LedgerState: ~Copyable, Sendable {
   /// Events until a file of old ids is written again after a failure.
   var eventsToRest = 0
   var accounts: AccountTable
-  var bitmap: AppliedBitmap? = AppliedBitmap()
   /// Sums up the ids for a ``StateComparison``; nil if there is none.
   var tally: IDTally?
   /// Numbers of recent ids, and of those among them that were not new by their time.
@@ -151,7 +150,6 @@ package struct LedgerState: ~Copyable, Sendable {
     transactions = TransactionTable(sharing: other.transactions)
     old = other.old.image()
     accounts = other.accounts.copy()
-    bitmap = other.bitmap
     steps = other.steps.image()
     results = other.results.copy()
     (currencyList, turnovers) = (other.currencyList, other.turnovers)
@@ -268,9 +266,6 @@ package struct LedgerState: ~Copyable, Sendable {
     digest = accumulator.digest(
       after: digest, batchHash: batch.hash, firstSequence: firstSequence, count: count)
     phase = .idle
-    if bitmap != nil, cluster.policy[.featureLevel] >= FeatureLevel.boundedSnapshots {
-      bitmap = nil
-    }
     steps.tidy()
     steps.spillOldest()
     let workCount = decoded.count - operations.count + stepCountMax

@@ -15,6 +15,7 @@ struct StoredTerms: BitwiseCopyable {
     static var floor: Flags { Flags(rawValue: 1) }
     static var unlimited: Flags { Flags(rawValue: 2) }
     static var ceiling: Flags { Flags(rawValue: 4) }
+    static var unopened: Flags { Flags(rawValue: 8) }
   }
 
   private let floor, ceiling: Int64
@@ -35,10 +36,13 @@ struct StoredTerms: BitwiseCopyable {
     metadataSequence = terms.metadataSequence
     status = terms.status
     let lower: Flags = terms.hasFloor ? .floor : terms.isUnlimited ? .unlimited : Flags()
-    flags = terms.hasCeiling ? lower.union(.ceiling) : lower
+    let limits: Flags = terms.hasCeiling ? lower.union(.ceiling) : lower
+    flags = terms.isUnopened ? limits.union(.unopened) : limits
     self.hasAllowance = hasAllowance
     isWide = Int128(floor) != terms.floorUnits || Int128(ceiling) != terms.ceilingUnits
   }
+
+  @inline(__always) var isUnopened: Bool { flags.contains(.unopened) }
 
   /// Rebuilds the account's terms. `rest` is nil unless ``isWide``.
   @inline(__always)
@@ -55,6 +59,7 @@ struct StoredTerms: BitwiseCopyable {
     terms.hasFloor = flags.contains(.floor)
     terms.isUnlimited = flags.contains(.unlimited)
     terms.hasCeiling = flags.contains(.ceiling)
+    terms.isUnopened = isUnopened
     return terms
   }
 }

@@ -38,6 +38,9 @@ struct UsualPayment {
     window.head(at: receiverStart, count: receiverCount)
   }
 
+  /// Whether the name of a principal follows the texts.
+  @inline(__always) var hasPrincipal: Bool { textsEnd != window.bodyCount }
+
   /// The text of the id, which precedes the sender's length; empty for a compact id.
   @inline(__always) var idText: Range<Int> {
     window.range(at: senderStart &- 1 &- idCount, count: idCount)

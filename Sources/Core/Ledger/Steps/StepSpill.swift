@@ -90,6 +90,5 @@ extension LedgerState {
   ) {
     precondition(lastSequence == .zero && !evictsSteps)
     steps.spill = StepSpill(in: storage, residentCountMax: stepCount / StepTable.fullCount)
-    bitmap = nil
   }
 }

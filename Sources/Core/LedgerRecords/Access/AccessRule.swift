@@ -30,6 +30,8 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   case annotate = 13
   /// Open accounts in the rule's scope, with an explicit floor of 0 or more.
   case open = 14
+  /// Read a node's metrics.
+  case metrics = 15
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -51,6 +53,7 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
     case .force: "force"
     case .annotate: "annotate"
     case .open: "open"
+    case .metrics: "metrics"
     }
   }
 
@@ -58,7 +61,7 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   public var hasScope: Bool {
     switch self {
     case .pay, .readBalances, .readEvents, .accounts, .capture, .annotate, .open: true
-    case .audit, .backup, .operate, .member, .policy, .access, .force: false
+    case .audit, .backup, .operate, .member, .policy, .access, .force, .metrics: false
     }
   }
 
@@ -69,14 +72,14 @@ public enum AccessRole: UInt8, Sendable, CaseIterable, Comparable {
   }
 }
 
-/// One permission of a principal: a role, for all accounts whose name begins with the prefix.
+/// One permission of a principal: a role, for the accounts that its prefix covers.
 public struct AccessRule: Hashable, Sendable, Comparable {
   /// Most bytes of a prefix.
   public static let prefixByteCountMax = 96
 
   /// What the principal may do.
   public var role: AccessRole
-  /// The start of the accounts' names, UTF-8; empty for all accounts.
+  /// The first whole parts of the accounts' names, UTF-8; empty for all accounts.
   public var prefix: [UInt8]
 
   /// A rule from its parts.
@@ -112,6 +115,27 @@ public struct AccessRule: Hashable, Sendable, Comparable {
     return role.hasScope && prefix.count <= Self.prefixByteCountMax
       && (try? NameText.accountName(name)) == name
   }
+}
+
+/// A prefix matches whole parts of a name: `tenants/1` covers that account and `tenants/1/till`,
+/// but not `tenants/10`. `tenants/1/` covers only the accounts below.
+extension AccessRule {
+  /// Returns whether a rule's prefix covers the account with this name.
+  package static func covers(_ prefix: [UInt8], _ name: some Collection<UInt8>) -> Bool {
+    guard name.starts(with: prefix) else { return false }
+    return isBranch(prefix) || name.dropFirst(prefix.count).first ?? slash == slash
+  }
+
+  /// Returns the names that a rule's prefix covers.
+  package static func ranges(of prefix: [UInt8]) -> [NameRange] {
+    isBranch(prefix)
+      ? [NameRange(prefix: prefix)]
+      : [NameRange(name: prefix), NameRange(prefix: prefix + [slash])]
+  }
+
+  private static var slash: UInt8 { UInt8(ascii: "/") }
+
+  private static func isBranch(_ prefix: [UInt8]) -> Bool { prefix.last ?? slash == slash }
 }
 
 /// A key with which a client proves that it acts for a principal.

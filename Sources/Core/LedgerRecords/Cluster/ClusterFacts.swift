@@ -19,16 +19,20 @@ package struct ClusterFacts: Hashable, Sendable {
   package private(set) var memberNumberMax = NodeID(0)
   /// The event that raised the log to ``FeatureLevel/markedIDs``; nil below that level.
   package private(set) var markedIDsAfter: EventSequence?
-  /// The event that raised the log to feature level 8; nil below that level. After it, the metadata
-  /// and the value date of a plain payment count in deduplication by content, and a rejected
+  /// The event that raised the log to feature level 8; nil below that level. After it, a rejected
   /// capture, void or refund concerns the accounts that it refers to.
   package private(set) var raisedToLevel8: EventSequence?
   /// What clients may do.
   package private(set) var access = AccessTable()
   /// Whether the policy lets payments open accounts.
   package private(set) var opensAccounts = true
+  /// Whether the rule `accounts.open` is `safe`.
+  package private(set) var separatesUnopened = false
   /// Whether the policy forbids overdrafts.
   package private(set) var needsFunds = false
+
+  /// Whether the log has ``FeatureLevel/safeDefaults``.
+  package var hasSafeDefaults: Bool { policy[.featureLevel] >= FeatureLevel.safeDefaults }
 
   /// The restore marks so far.
   package internal(set) var restores: RestoreLineage = RestoreLineage()
@@ -70,7 +74,8 @@ package struct ClusterFacts: Hashable, Sendable {
     let isChecked: Bool = policy[.featureLevel] >= FeatureLevel.checkedClosings
     bookings = isChecked ? bookings ?? RecentBookings(unknownThrough: sequence) : nil
     needsFunds = policy[.overdraft] == 0
-    opensAccounts = policy[.accountsOpen] == 1
+    opensAccounts = policy[.accountsOpen] != 0
+    separatesUnopened = policy[.accountsOpen] == AccountRules.safeValue
   }
 
   mutating func setZone(_ name: String) { policy.zoneName = name }
@@ -85,7 +90,8 @@ package struct ClusterFacts: Hashable, Sendable {
   /// last closed day (optional) precede the rules. If bit 6 is set, the ``restores`` come before
   /// those. The ``bookings`` follow ``markedIDsAfter``, and ``raisedToLevel8`` follows them. If
   /// bit 5 is set, the ``eras`` and ``lastAnnotation`` as a varint directly follow the first count.
-  package func encode(into writer: inout ByteWriter) {
+  /// With `isCanonical`, the bytes are the same on all nodes.
+  package func encode(into writer: inout ByteWriter, isCanonical: Bool = false) {
     let set = PolicyKey.allCases.filter { policy.isSet($0) }
     let hasBooks = policy.zoneName != nil || closedThrough != nil
     let hasEras: Bool = eras.current > 0 || lastAnnotation > .zero
@@ -108,7 +114,7 @@ package struct ClusterFacts: Hashable, Sendable {
     if let markedIDsAfter { writer.integer(markedIDsAfter.rawValue) }
     bookings?.encode(into: &writer)
     if let raisedToLevel8 { writer.integer(raisedToLevel8.rawValue) }
-    access.encode(into: &writer)
+    access.encode(into: &writer, isCanonical: isCanonical)
     writer.integer(memberNumberMax.rawValue)
     guard let membership else { return }
     writer.integer(membershipSequence.rawValue)
@@ -120,7 +126,7 @@ package struct ClusterFacts: Hashable, Sendable {
     membership.encode(into: &writer)
   }
 
-  /// Reads what ``encode(into:)`` wrote, which must fill `bytes`.
+  /// Reads what ``encode(into:isCanonical:)`` wrote, which must fill `bytes`.
   package init(decoding bytes: borrowing RawSpan) throws(DecodeError) {
     var reader = ByteReader(bytes)
     let count = try reader.integer(UInt8.self, in: bytes)

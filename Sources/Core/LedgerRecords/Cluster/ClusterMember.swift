@@ -5,8 +5,13 @@ public struct ClusterMember: Hashable, Sendable {
   /// Most bytes of an address or a principal: room for the longest host name (RFC 1035 §2.3.4) with
   /// a scheme and a port, and for the longest subject of a token with its prefix.
   public static let addressByteCountMax = 300
-  /// Most bytes of such a text below feature level 4, and of the name that a node announces.
+  /// Most bytes of the name that a node announces, and of the texts in the usual form of a record.
   @inlinable package static var shortTextByteCountMax: Int { 64 }
+
+  /// Whether an address or the name is longer than ``shortTextByteCountMax``.
+  var hasLongText: Bool {
+    [peerAddress, clientAddress, name].contains { $0.utf8.count > Self.shortTextByteCountMax }
+  }
 
   /// The member's number, never reused for another node.
   public var id: NodeID

@@ -15,7 +15,8 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   case clockPolicy = 6
   /// A clock is unfit if its error bound is above this, microseconds; 0 means no limit.
   case clockToleranceMicroseconds = 7
-  /// Whether a payment may open accounts that do not exist: 0 no, 1 yes.
+  /// Whether a payment may create accounts that do not exist: 0 no, 1 yes, 2 safe. With the last,
+  /// accounts that were never opened trade only with each other, and only without credentials.
   case accountsOpen = 8
   /// Whether a payment may make the sender's balance negative: 0 no, 1 yes.
   case overdraft = 9
@@ -28,9 +29,6 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   /// For so many seconds after a single payment without an id, an equal one counts as its retry; 0
   /// turns that off.
   case duplicateWindowSeconds = 13
-
-  /// The rules that a strict cluster sets to no.
-  package static let strict: [PolicyKey] = [.accountsOpen, .overdraft]
 
   /// Orders by number.
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
@@ -61,7 +59,8 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
     case .compressionLevel: 0...12
     case .indexBytes: 4096...64 << 20
     case .archiveAfterDays, .retainDays: 0...36_500
-    case .clockPolicy, .accountsOpen, .overdraft: 0...1
+    case .clockPolicy, .overdraft: 0...1
+    case .accountsOpen: 0...2
     case .clockToleranceMicroseconds: 0...3_600_000_000
     case .clockEra: 0...1_000_000
     case .featureLevel: 1...FeatureLevel.current
@@ -74,7 +73,8 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
   public var valueNames: [String]? {
     switch self {
     case .clockPolicy: ["mark", "refuse"]
-    case .accountsOpen, .overdraft: ["no", "yes"]
+    case .accountsOpen: ["no", "yes", "safe"]
+    case .overdraft: ["no", "yes"]
     case .segmentBytes, .compressionLevel, .indexBytes, .archiveAfterDays, .retainDays,
       .clockToleranceMicroseconds, .clockEra, .featureLevel, .openHoldsMax, .duplicateWindowSeconds:
       nil

@@ -60,3 +60,15 @@ extension Day {
 
   func encode(into writer: inout ByteWriter) { writer.signedVarint(Int64(number)) }
 }
+
+extension Day {
+  /// Returns a date without a time in the form 2026-11-30, or nil if the text has another form.
+  /// The day need not exist.
+  package static func usualText(of text: some Collection<UInt8>) -> String? {
+    let digits: [UInt8] = text.filter { $0 &- 48 < 10 }
+    guard digits.count == 8 else { return nil }
+    let usual = [UInt8]([digits[..<4], digits[4..<6], digits[6...]].joined(separator: "-".utf8))
+    guard text.elementsEqual(usual) || text.elementsEqual(digits) else { return nil }
+    return String(decoding: usual, as: UTF8.self)
+  }
+}

@@ -88,6 +88,15 @@ public enum AccessAction: Hashable, Sendable {
   }
 }
 
+extension AccessAction: FeatureGated {
+  package var featureLevel: Int64 {
+    guard case .setRules(_, let rules) = self, rules.contains(where: { $0.role == .metrics }) else {
+      return FeatureLevel.base
+    }
+    return FeatureLevel.safeDefaults
+  }
+}
+
 /// A change of what clients may do, valid from this event on.
 ///
 /// | field | form |
@@ -141,7 +150,7 @@ extension AccessChange: EventContent {
   package static var name: String { "access" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
-  package var featureLevel: Int64 { max(action.featureLevel, FeatureLevel.of(texts: requester)) }
+  package var featureLevel: Int64 { action.featureLevel }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.changeAccess(action)

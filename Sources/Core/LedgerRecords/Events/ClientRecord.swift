@@ -57,10 +57,13 @@ package struct ClientRecord: Sendable {
     }
   }
 
-  /// Returns the lowest level of the log at which the record may be logged.
-  package func featureLevel(in bytes: borrowing RawSpan) -> Int64 {
+  /// The lowest level of the log at which the record may be logged.
+  ///
+  /// HAZARD: a payment in its usual form (``UsualPayment``) is never asked, so that form must need
+  /// no more than ``FeatureLevel/base``.
+  package var featureLevel: Int64 {
     switch form {
-    case .plain(let payment): payment.featureLevel(in: bytes)
+    case .plain: EventKind.payment.featureLevel
     case .enveloped(let view): view.featureLevel
     }
   }

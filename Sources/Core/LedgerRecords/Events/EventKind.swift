@@ -2,7 +2,7 @@
 /// a newer version wrote it.
 ///
 /// All other properties of a kind belong to its type: see ``EventContent``.
-public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGated {
+public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   /// Moves money from one account to another (``Payment``).
   case payment = 1
   /// The state of a node's clock synchronization (``ClockReport``).
@@ -101,24 +101,6 @@ public enum EventKind: UInt8, Sendable, CaseIterable, BitwiseCopyable, FeatureGa
 
   /// All types of whole operations.
   package static let operationTypes = allCases.filter(\.standsAlone).compactMap(\.operationType)
-
-  /// The feature level of the cluster from which events of this kind may be written.
-  package var featureLevel: Int64 {
-    switch self {
-    case .payment, .clockReport, .beacon, .membership, .policy, .leadership, .clockMeasurement,
-      .logProgress, .nodeEvent:
-      FeatureLevel.first
-    case .access: FeatureLevel.access
-    case .openAccount, .changeAccount, .defineCurrency, .detailedPayment, .hold, .capture, .void,
-      .refund, .group, .expiry:
-      FeatureLevel.accounts
-    case .check: FeatureLevel.conditions
-    case .zone, .closePeriod: FeatureLevel.dates
-    case .adjustHold: FeatureLevel.cards
-    case .restoreMark: FeatureLevel.restoreMarks
-    case .annotate: FeatureLevel.annotations
-    }
-  }
 
   /// Whether clients send events of this kind. Their records have flags and a transaction id.
   @inlinable public var isFromClient: Bool {

@@ -20,8 +20,6 @@ package import PlainText
 public struct MembershipChange: Hashable, Sendable {
   /// Most bytes of the record.
   package static let byteCountMax = 24 << 10
-  /// The same below feature level 4.
-  private static let shortByteCountMax = 4096
   /// Most nodes in each of the three lists.
   public static let listCountMax = 15
 
@@ -70,7 +68,7 @@ public struct MembershipChange: Hashable, Sendable {
       + members.reduce(0) {
         $0 + 14 + $1.peerAddress.utf8.count + $1.clientAddress.utf8.count + $1.name.utf8.count
           + $1.publicKey.count + 1 + $1.evidenceKey.count
-          + ($1.featureLevel < FeatureLevel.longTexts ? 0 : 6)
+          + ($1.hasLongText ? 6 : 0)
       }
   }
 
@@ -165,9 +163,6 @@ extension MembershipChange: EventContent {
   package static var name: String { "membership" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
-  package var featureLevel: Int64 {
-    byteCount > Self.shortByteCountMax ? FeatureLevel.longTexts : FeatureLevel.of(members)
-  }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setMembership(self, at: sequence)

@@ -36,7 +36,6 @@ extension Payment: EventContent {
   package static var kind: EventKind { .payment }
   package static var name: String { "payment" }
   package static var writer: EventWriter { .client }
-  package var featureLevel: Int64 { FeatureLevel.of(texts: draft.principal ?? "") }
 
   package init(_ body: Range<Int>, in bytes: borrowing RawSpan) throws(DecodeError) {
     let view = try TransferView(payment: body, in: bytes)

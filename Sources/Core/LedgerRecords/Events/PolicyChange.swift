@@ -58,7 +58,7 @@ extension PolicyChange: EventContent {
   package static var name: String { "policy" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
-  package var featureLevel: Int64 { key.featureLevel }
+  package var featureLevel: Int64 { key.featureLevel(of: value) }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setPolicy(key, to: value, at: sequence)

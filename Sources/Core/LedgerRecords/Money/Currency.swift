@@ -5,7 +5,7 @@
 /// payment.
 ///
 /// One with three letters and up to four decimals, like all of ISO 4217, is *narrow*: four bytes
-/// describe it. All others are *wide*, and need ``FeatureLevel/wide``.
+/// describe it. All others are *wide*, and need a longer record.
 public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   /// Most decimals a minor unit can have.
   @inlinable public static var exponentMax: Int { 18 }
@@ -66,7 +66,7 @@ public struct Currency: Hashable, Comparable, Sendable, BitwiseCopyable {
   /// Whether it has another code than three letters, or more than four decimals.
   @inlinable public var isWide: Bool { packed & 0x80 != 0 }
 
-  /// Whether an amount or a limit in it has the forms from before ``FeatureLevel/wide``.
+  /// Whether an amount or a limit in it fits the short forms of records.
   @inlinable package func isNarrow(_ minorUnits: Int128) -> Bool {
     !isWide && minorUnits.magnitude <= UInt128(Int64.max)
   }

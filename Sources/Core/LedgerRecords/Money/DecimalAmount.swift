@@ -41,11 +41,10 @@ import PlainText
     else { throw .invalidField("operation.amount", offset: reader.offset) }
   }
 
-  /// Whether the amount needs ``FeatureLevel/wide``.
-  var isWide: Bool { digits > Int128(Int64.max) || scale > 18 }
+  /// Whether the amount needs the long form of a record.
+  private var isWide: Bool { digits > Int128(Int64.max) || scale > 18 }
 
-  /// Whether the amount fits the limits of at least one currency, or was allowed at an earlier
-  /// feature level.
+  /// Whether the amount has the short form, or fits the limits of at least one currency.
   private var isPossible: Bool { !isWide || scaled(by: Int(scale)) <= Amount.minorUnitsMax }
 
   /// Returns the digits multiplied by 10^`power`, if the power is positive. A result that is too

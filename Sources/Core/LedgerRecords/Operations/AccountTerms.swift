@@ -36,7 +36,7 @@ package enum AccountFloor: Hashable, Sendable {
 }
 
 /// The properties of an account that `open_account` and `change_account` set. An account that a
-/// payment opened has the defaults.
+/// payment created has no limits.
 @usableFromInline package struct AccountTerms: Hashable, Sendable, BitwiseCopyable {
   /// The amounts of the limits; 0 where there is none.
   @usableFromInline package var floorUnits: Int128 = 0, ceilingUnits: Int128 = 0
@@ -46,6 +46,9 @@ package enum AccountFloor: Hashable, Sendable {
   @usableFromInline package var metadataSequence: EventSequence
   /// Whether the account takes part in payments.
   @usableFromInline package var status = AccountStatus.open
+  /// Whether the account was created by use at ``FeatureLevel/safeDefaults`` or above, and has not
+  /// been adopted since.
+  @usableFromInline package var isUnopened = false
   @usableFromInline package var hasFloor = false, isUnlimited = false, hasCeiling = false
 
   @inlinable package init() { metadataSequence = .zero }

@@ -94,12 +94,8 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// The lowest level of the log at which the operation may be logged.
   package var featureLevel: Int64 {
-    let own =
-      plainPayment == nil
-      ? max(type(of: content).kind.featureLevel, content.stepsLevel)
-      : EventKind.payment.featureLevel
-    let dated = valueDate == nil ? FeatureLevel.first : FeatureLevel.dates
-    return max(own, dated, FeatureLevel.of(texts: principal ?? ""))
+    let lifts: Bool = members.contains { ($0 as? ChangeAccount)?.lifts == true }
+    return lifts ? FeatureLevel.safeDefaults : type(of: content).kind.featureLevel
   }
 
   /// The parts of the record besides the timestamp.

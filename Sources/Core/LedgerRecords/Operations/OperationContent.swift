@@ -108,17 +108,6 @@ extension OperationContent {
   /// The suffix that ``text`` has if the operation is forced.
   package var forceText: String { isForced ? ", forced" : "" }
 
-  /// The lowest level of the log at which the operation's steps may be logged.
-  var stepsLevel: Int64 {
-    let payload = payload
-    var reader = ByteReader(payload.span.bytes)
-    var level = FeatureLevel.first
-    try? Self.readSteps(from: &reader, in: payload.span.bytes) {
-      level = max(level, $0.featureLevel)
-    }
-    return level
-  }
-
   /// The operation's encoded content.
   var payload: [UInt8] {
     var writer = ByteWriter(capacity: 128)

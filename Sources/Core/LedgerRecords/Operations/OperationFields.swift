@@ -210,7 +210,26 @@ package struct OperationFields: Sendable {
         member.spelling?.text(in: json.span.bytes) ?? member.name.text, among: type.fieldNames,
         of: type.type.name)
     }
-    return try type.type.init(self, rules: rules)
+    let content: any OperationContent = try type.type.init(self, rules: rules)
+    if !rules.isUnlimited { try refuseNulls(isRefund: content is RefundOperation) }
+    return content
+  }
+
+  /// Refuses null where an absent field decides how much money moves, and in which currency. Null
+  /// is what a failed computation or look-up becomes in JSON.
+  private func refuseNulls(isRefund: Bool) throws(OperationError) {
+    func isNull(_ name: String) -> Bool {
+      guard case .decoded(let index)? = place(of: name), case .null = values[index] else {
+        return false
+      }
+      return true
+    }
+    guard !values.isEmpty else { return }
+    if isNull("amount") { throw .payment(.amountNotANumber) }
+    if isNull("currency") { throw .payment(.notText(.currency)) }
+    if isRefund, isNull("member"), given("amount") == nil {
+      throw .invalid("member", "the position of a leg, or absent to refund everything")
+    }
   }
 
   private static func unknown(_ given: String, among names: [String], of type: String)
@@ -290,8 +309,7 @@ package struct OperationFields: Sendable {
     do { return try PaymentDraft.reference(text) } catch { throw .payment(error) }
   }
 
-  /// Returns the field `amount` of an operation that names no currency, or nil if it is absent or
-  /// null.
+  /// Returns the field `amount` of an operation that names no currency, or nil if it is absent.
   func decimalAmount() throws(OperationError) -> DecimalAmount? { try decimal("amount") }
 
   /// Returns a positive amount without a currency, or nil if it is absent or null. `least` is the

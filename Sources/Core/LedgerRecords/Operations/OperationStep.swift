@@ -24,13 +24,8 @@ import Bytes
   /// Whether a capture releases the rest.
   package var isFinal = true
   package var isForced: Bool = false
-  /// Whether the step sets the state `receive_only`.
-  private var blocksSpending: Bool = false
-  /// Whether the step closes days on the condition that their figures have not changed since the
-  /// client read them.
-  private var isCheckedClosing = false
-  private var setsSpendingLimit: Bool = false
-  private var setsSeveralLimits: Bool = false
+  /// Whether the step is a change of state with ``ChangeAccount/lifts``.
+  private(set) var lifts = false
   /// The position in its group, or nil outside a group.
   package var member: UInt8?
   /// The position of the original in its group.
@@ -64,40 +59,11 @@ import Bytes
     let decoded = try Content(from: &reader, in: bytes)
     content = RecordRange(start..<reader.offset)
     minorUnits = decoded.limits.map(abs).max() ?? 0
-    isCheckedClosing = decoded.closing?.unchangedSince != nil
-    setsSpendingLimit = decoded.spending != nil
-    setsSeveralLimits = decoded.spending?.isOfSeveralLimits == true
-    blocksSpending = decoded.status == .receiveOnly
+    lifts = (decoded as? ChangeAccount)?.lifts == true
     currency = decoded.definedCurrency ?? currency
     guard !decoded.accounts.isEmpty else { return }
     currency = try head.currency(in: bytes)
     sender = try head.name(in: bytes)
-  }
-
-  /// The lowest level of the log at which the step may be logged, whatever its record's kind is.
-  var featureLevel: Int64 {
-    if rest != nil { return FeatureLevel.sharedTotals }
-    if setsSeveralLimits { return FeatureLevel.severalLimits }
-    if setsSpendingLimit { return FeatureLevel.spendingLimits }
-    if action == .hold || action == .adjustHold, isForced || !content.isEmpty {
-      return FeatureLevel.cardAdvices
-    }
-    if isForced || blocksSpending || action == .adjustHold { return FeatureLevel.cards }
-    if isCheckedClosing { return FeatureLevel.checkedClosings }
-    let isCondition =
-      switch action {
-      case .check: true
-      case .pay: minorUnits == 0
-      case .capture, .void: !reference.isEmpty || !metadata.isEmpty
-      case .refund: !metadata.isEmpty
-      case .hold, .openAccount, .changeAccount, .defineCurrency, .closePeriod, .adjustHold,
-        .annotate:
-        false
-      }
-    let isWide = !currency.isNarrow(minorUnits) || part?.isWide == true
-    return max(
-      isCondition ? FeatureLevel.conditions : FeatureLevel.first,
-      isWide ? FeatureLevel.wide : FeatureLevel.first)
   }
 
   /// Whether the step may refer to a payment that the ledger does not keep in memory, and must read

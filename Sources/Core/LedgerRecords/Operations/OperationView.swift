@@ -24,7 +24,11 @@ package struct OperationView: Sendable {
   let content: RecordRange
   /// Whether a step asks for `"all"`.
   private var asksForAll = false
-  private var stepsLevel = FeatureLevel.first
+  /// Whether a step has ``ChangeAccount/lifts``.
+  private var lifts = false
+
+  /// The lowest level of the log at which the operation may be logged.
+  var featureLevel: Int64 { lifts ? FeatureLevel.safeDefaults : kind.featureLevel }
 
   /// Reads a record's body, and gives each step to `take`. Precondition: `kind` has an envelope.
   package init(
@@ -83,7 +87,7 @@ package struct OperationView: Sendable {
       }
     }
     asksForAll = survey.asksForAll
-    stepsLevel = survey.level
+    lifts = survey.lifts
     guard reader.isAtEnd, survey.isValid else {
       throw .invalidField("operation.end", offset: reader.offset)
     }
@@ -97,15 +101,10 @@ package struct OperationView: Sendable {
 
   /// Returns the same value as ``ClientOperation/fingerprint``, without copying the operation.
   package func fingerprint(in bytes: borrowing RawSpan) -> UInt64 {
-    guard !asksForAll, kind != .closePeriod, kind != .annotate else {
+    guard !asksForAll, !lifts, kind != .closePeriod, kind != .annotate else {
       return ClientOperation(self, in: bytes).fingerprint
     }
     return ClientOperation.fingerprint(of: kind, valueDate, content.range, in: bytes)
-  }
-
-  /// The lowest level of the log at which the operation may be logged.
-  package var featureLevel: Int64 {
-    max(kind.featureLevel, stepsLevel, FeatureLevel.ofText(byteCount: principal.count))
   }
 }
 
@@ -114,19 +113,19 @@ private struct StepSurvey {
   private let kind: EventKind
   private let isDated: Bool
   private(set) var asksForAll: Bool = false
+  private(set) var lifts: Bool = false
   /// False for a payment that must be written as a plain one, or that has no amount, and for a
   /// ``RestAmount`` outside a group.
   private(set) var isValid: Bool = true
-  private(set) var level: Int64
 
   init(of kind: EventKind, isDated: Bool) {
     self.kind = kind
     self.isDated = isDated
-    level = isDated ? FeatureLevel.dates : FeatureLevel.first
   }
 
   mutating func add(_ step: OperationStep) {
-    (asksForAll, level) = (asksForAll || step.isAll, max(level, step.featureLevel))
+    asksForAll = asksForAll || step.isAll
+    lifts = lifts || step.lifts
     if step.rest != nil, kind != .group { isValid = false }
     guard kind == .detailedPayment else { return }
     let isPlain: Bool =

@@ -79,6 +79,10 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
   case totalNotReached = 50
   /// The legs that share a group's total have different currencies.
   case currencyDiffers = 51
+  /// The amount `"all"` is more than the limit for one payment.
+  case aboveAmountMax = 52
+  /// The account has a stricter state than the one that the change sets without `lift`.
+  case stateStricter = 53
 
   /// Whether the ledger rejected the payment.
   @inlinable public var isRejection: Bool { rawValue >= 16 }
@@ -125,6 +129,8 @@ public enum OutcomeCode: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case .operationUnknown: "operation_unknown"
     case .totalNotReached: "total_not_reached"
     case .currencyDiffers: "currency_differs"
+    case .aboveAmountMax: "above_amount_max"
+    case .stateStricter: "state_stricter"
     }
   }
 }

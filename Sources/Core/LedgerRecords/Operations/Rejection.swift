@@ -34,6 +34,15 @@ package struct RejectionHints: OptionSet, Hashable, Sendable, BitwiseCopyable {
   /// A refund with an amount has named a group, but none of its legs.
   package static var groupWithoutLeg: RejectionHints { RejectionHints(rawValue: 1) }
 
+  /// The account is not frozen, but has the state `receive_only`.
+  package static var blocked: RejectionHints { RejectionHints(rawValue: 1 << 5) }
+
+  /// The account exists, but was created by use.
+  package static var unopened: RejectionHints { RejectionHints(rawValue: 1 << 6) }
+
+  /// The account does not exist, but its name is opened in another currency.
+  package static var otherCurrency: RejectionHints { RejectionHints(rawValue: 1 << 7) }
+
   /// The spending limit of this period would be exceeded.
   package static func exceeding(_ period: SpendingPeriod) -> RejectionHints {
     RejectionHints(rawValue: 1 << period.rawValue)
@@ -156,7 +165,10 @@ package struct Rejection: Error, Hashable, Sendable {
     switch code {
     case .accountsFull: "use existing accounts"
     case .insufficientFunds: "add money to it, or lower its floor"
-    case .unknownAccount: "open it first"
+    case .unknownAccount where hints.contains(.otherCurrency):
+      "it is opened in another currency, so specify that, or open it in this one too"
+    case .unknownAccount: "open it with POST /v1/accounts or 'syncpay accounts open'"
+    case .accountExists where hints.contains(.unopened): "to open it, you need the role accounts"
     case .accountExists: "change it instead"
     case .aboveSpendingLimit: "raise the limit, or wait until it resets"
     case .versionDiffers, .checkFailed, .amountChanged: "read it again"
@@ -169,6 +181,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .aboveHold: "adjust the hold, or force the capture"
     case .belowCaptured: "void the hold to release the rest"
     case .holdsOpen: "void them first"
+    case .aboveAmountMax: "move it in parts, or raise payment.amount_max"
+    case .stateStricter: "to weaken that, set lift"
     case .periodClosed:
       faulty == .through ? nil : "use a value date in an open period, and a new id"
     case .periodNotOver: "close it later, with a new id"
@@ -180,6 +194,17 @@ package struct Rejection: Error, Hashable, Sendable {
       .currencyDiffers:
       nil
     }
+  }
+
+  private var absence: String { hints.contains(.unopened) ? "was never opened" : "does not exist" }
+
+  private var existence: String {
+    hints.contains(.unopened)
+      ? "was created by use, and has a balance or open holds" : "exists in this currency"
+  }
+
+  private var restriction: String {
+    hints.contains(.blocked) ? "blocked, and may only receive" : "frozen"
   }
 
   private func explanation(_ key: AccountKey?) -> (field: String?, cause: String) {
@@ -197,12 +222,11 @@ package struct Rejection: Error, Hashable, Sendable {
       ("currency", "this ledger uses another number of decimals for the currency")
     case .accountsFull: (nil, "the ledger has reached its maximum number of accounts")
     case .insufficientFunds: ("amount", "the sender\(name) would fall below its floor")
-    case .unknownAccount:
-      (nil, "\(account) does not exist in \(key?.currency.code ?? "this currency")")
-    case .accountFrozen: (nil, "\(account) is frozen")
+    case .unknownAccount: (nil, "\(account) \(absence) in \(key?.currency.code ?? "this currency")")
+    case .accountFrozen: (nil, "\(account) is \(restriction)")
     case .accountClosed: (nil, "\(account) is closed")
     case .aboveCeiling: ("amount", "the receiver\(name) would rise above its ceiling")
-    case .accountExists: ("account", "the account\(name) exists in this currency")
+    case .accountExists: ("account", "the account\(name) \(existence)")
     case .versionDiffers: ("expected_version", "the account\(name) has another version")
     case .balanceNotZero: ("state", "only an account with a balance of 0 can be closed")
     case .currencyExists: ("currency", "the ledger has this currency already")
@@ -228,6 +252,8 @@ package struct Rejection: Error, Hashable, Sendable {
     case .aboveRefundable:
       ("amount", "the amount is more than remains to be refunded, or nothing remains")
     case .holdsFull: (nil, "the ledger has as many open holds as the rule holds.open_max allows")
+    case .aboveAmountMax: ("amount", "all is more than the limit for one payment")
+    case .stateStricter: ("state", "the account\(name) is frozen or closed")
     case .holdsOpen: ("state", "only an account without open holds can be closed")
     case .checkFailed: (nil, "the account\(name) does not meet \(faulty?.name ?? "a condition")")
     case .currenciesFull:

@@ -104,6 +104,9 @@ package struct OperationScope: Hashable, Sendable {
   package let paying: [[UInt8]]
   /// The prefixes of account names for which the client has the role `capture`.
   package let capturing: [[UInt8]]
+  /// Whether a prefix covers every name that begins with it, as in a log below
+  /// ``FeatureLevel/safeDefaults``. The record does not contain this.
+  package var matchesAnyText: Bool = false
 
   /// Creates a scope from the prefixes of a principal's rules.
   package init(paying: [[UInt8]], capturing: [[UInt8]]) {
@@ -141,18 +144,22 @@ package struct OperationScope: Hashable, Sendable {
   }
 
   /// Returns whether the client may pay from an account, and so refund what that has received.
-  package func mayPay(from name: [UInt8]) -> Bool { paying.contains { name.starts(with: $0) } }
+  package func mayPay(from name: [UInt8]) -> Bool { covers(paying, name) }
 
   /// Returns whether the client may refer to everything that one with another scope may.
   package func includes(_ other: OperationScope?) -> Bool {
     guard let other else { return paying.contains([]) }
     return other.paying.allSatisfy(mayPay)
-      && other.capturing.allSatisfy { name in capturing.contains { name.starts(with: $0) } }
+      && other.capturing.allSatisfy { covers(capturing, $0) }
   }
 
   /// Returns whether the client may capture and void a hold between these accounts.
   package func mayEndHold(from sender: [UInt8], to receiver: [UInt8]) -> Bool {
-    mayPay(from: sender) || capturing.contains { receiver.starts(with: $0) }
+    mayPay(from: sender) || covers(capturing, receiver)
+  }
+
+  private func covers(_ prefixes: [[UInt8]], _ name: [UInt8]) -> Bool {
+    prefixes.contains { matchesAnyText ? name.starts(with: $0) : AccessRule.covers($0, name) }
   }
 }
 

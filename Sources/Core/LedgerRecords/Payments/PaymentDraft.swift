@@ -35,11 +35,16 @@ public struct PaymentRules: Hashable, Sendable {
   public static let unitsMaxMax: Int64 = Int64.max / 10_000
   /// The currencies that the ledger has besides those of ISO 4217.
   package var definedCurrencies = CurrencyList()
+  /// The feature level of the log, as far as the node has applied it.
+  package var featureLevel: Int64 = FeatureLevel.current
   /// The latest day that an operation may be dated.
   package var valueDateMax = Day.last
   /// The limits that replace ``amountUnitsMax``, by the ``Currency/codeBits`` of their currencies.
   private var limits: [UInt128: DecimalAmount] = [:]
-  private var isUnlimited = false
+  /// Whether the rules pass whatever any node, of this release or the last, may have logged.
+  package private(set) var isUnlimited = false
+  /// Names that are known to have at most one currency. Only these can be changed without one.
+  package var namesOfOneCurrency: Set<[UInt8]> = []
   /// Ids that the log is known to have. Requests with these are retries, so no limit refuses them.
   package var loggedIDs: Set<TransactionID> = []
 
@@ -47,6 +52,7 @@ public struct PaymentRules: Hashable, Sendable {
   package var withoutLimits: PaymentRules {
     var rules = Self.widest
     rules.definedCurrencies = definedCurrencies
+    rules.featureLevel = featureLevel
     return rules
   }
 

@@ -80,15 +80,6 @@ package enum SpendingChange: Hashable, Sendable {
     return earlier.dropFirst().filter { $0.period != limit.period } + [limit]
   }
 
-  /// Whether the change needs ``FeatureLevel/severalLimits``.
-  var isOfSeveralLimits: Bool {
-    if case .all = self {
-      true
-    } else {
-      limits.contains { $0.period == .year || $0.restoresReleased }
-    }
-  }
-
   var flag: UInt8 { if case .one = self { 2 } else { 4 } }
 
   /// Reads the change that `flags` announce, if any. `mayRemove` is false for a new account.

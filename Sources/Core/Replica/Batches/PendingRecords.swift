@@ -127,12 +127,12 @@ struct PendingRecords {
   }
 
   /// Whether a record with this ID has no result yet, or was answered "in doubt".
-  func lookup(_ id: TransactionID) -> PendingLookup {
+  func lookup(_ id: TransactionID, alsoIn others: [[UInt8]]) -> PendingLookup {
     if numbers[id] != nil || isDoubtful(id) { return .known(true) }
     // As a rule all submissions are single payments, or there are few.
-    guard submissionCount > numbers.count else { return .known(false) }
+    guard submissionCount > numbers.count else { return PendingLookup(id, in: others) }
     return PendingLookup(
-      id, in: slots.compactMap { $0.pending?.identity == nil ? $0.pending?.records : nil })
+      id, in: others + slots.compactMap { $0.pending?.identity == nil ? $0.pending?.records : nil })
   }
 
   /// Adds records. Precondition: the stamp is later than all before. `stamped`: the records with

@@ -12,7 +12,7 @@ struct RecordSurvey {
   /// Whether a record sets the log's feature level, or is a restore mark.
   private(set) var needsOwnBatch = false
   /// The highest feature level that a record needs.
-  private(set) var featureLevel = FeatureLevel.first
+  private(set) var featureLevel = FeatureLevel.base
 
   init(_ records: [UInt8]) throws(DecodeError) {
     let span = records.span.bytes
@@ -20,7 +20,7 @@ struct RecordSurvey {
     count = cursor.skipUsualPayments(in: span)
     while let record = try cursor.next(in: span) {
       if let client = try ClientRecord(record, in: span) {
-        featureLevel = max(featureLevel, client.featureLevel(in: span))
+        featureLevel = max(featureLevel, client.featureLevel)
       } else {
         let event = try LogEvent(record, in: span)
         featureLevel = max(featureLevel, event.content.featureLevel)

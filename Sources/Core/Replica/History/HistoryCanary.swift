@@ -1,7 +1,5 @@
 /// Deliberate faults in the handling of restores, which the simulator injects to test its checkers.
 package enum HistoryCanary: Sendable {
-  /// A read is granted when its index is applied, whatever the hash of that batch is.
-  case trustsEqualIndexes
   /// A retry gets the outcome in this node's ledger without a confirmation by the leader.
   case confirmsRetriesAlone
   /// The restore marks of peers are not compared with this node's.

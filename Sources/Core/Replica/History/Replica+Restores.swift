@@ -47,10 +47,6 @@ extension Replica {
       histories.peers[$0]?.owedMarkCount ?? 0 > marks.count && histories.diverged[$0] == nil
     }
     guard configuration.owedMarkCount > marks.count || !debtors.isEmpty else { return false }
-    guard appliedLevel >= FeatureLevel.restoreMarks else {
-      noteMissingLevel(FeatureLevel.restoreMarks, for: RestoreMark.name, into: &effects)
-      return false
-    }
     // A member that still needs a mark asks again, so a wrong count causes at most one mark per
     // second.
     for debtor in debtors { histories.peers[debtor]?.owedMarkCount = marks.count }

@@ -5,6 +5,8 @@ import LedgerRecords
 struct HeldSubmissions {
   struct Held {
     let submission: Submission
+    /// The records with a provisional timestamp, in which their ids are looked up.
+    let stamped: [UInt8]
     /// The level that the submission's records need.
     let level: Int64
     /// The tick of the submission's arrival.
@@ -20,12 +22,15 @@ struct HeldSubmissions {
 
   var isEmpty: Bool { held.isEmpty }
 
+  /// The encoded records of each submission.
+  var lists: [[UInt8]] { held.map(\.stamped) }
+
   /// The lowest level that a submission needs, or nil if there is none.
   var lowestLevel: Int64? { held.lazy.map(\.level).min() }
 
-  mutating func add(_ submission: Submission, level: Int64, tick: Int) {
+  mutating func add(_ submission: Submission, stamped: [UInt8], level: Int64, tick: Int) {
     if held.isEmpty { askTick = tick }
-    held.append(Held(submission: submission, level: level, tick: tick))
+    held.append(Held(submission: submission, stamped: stamped, level: level, tick: tick))
     recordCount += submission.records.count
   }
 

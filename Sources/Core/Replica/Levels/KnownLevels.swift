@@ -16,9 +16,6 @@ struct KnownLevels {
   private(set) var lowestAnnounced = Int64.max
   /// The batches that set the log's level and were not applied at the start, in ascending order.
   private var raises: [(index: LogIndex, level: Int64)] = []
-  /// Whether this process has seen the cluster begin, and the log does not have its first level
-  /// yet.
-  var isFounding = false
   /// The level that this node, as leader, last reported as missing for a proposal of its own.
   var reportedMissing: Int64?
   /// Whether the node has already logged that no feature level can express its membership change.

@@ -30,11 +30,11 @@ struct ForwardedSummary: Hashable, Sendable {
     var cursor = RecordCursor(span)
     var count = cursor.skipUsualPayments(in: span)
     var times: EventTimes?
-    var level = FeatureLevel.first
+    var level = FeatureLevel.base
     func add(_ next: EventTimes) { if times == nil { times = next } else { times?.add(next) } }
     while let record = try cursor.next(in: span) {
       if let client = try ClientRecord(record, in: span) {
-        level = max(level, client.featureLevel(in: span))
+        level = max(level, client.featureLevel)
       } else {
         let event = try record.forwardedEvent(in: span)
         level = max(level, event.featureLevel)

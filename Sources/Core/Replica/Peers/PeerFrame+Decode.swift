@@ -6,9 +6,9 @@ package import SegmentLog
 
 extension PeerFrame {
   /// Decodes one message from a frame's bytes, without the length field. Verifies all batches, so
-  /// the result may be stored and acknowledged. `version`: that of the connection.
+  /// the result may be stored and acknowledged.
   package static func decode(
-    _ bytes: borrowing RawSpan, opener: inout BatchOpener, version: UInt16 = PeerVersion.newest
+    _ bytes: borrowing RawSpan, opener: inout BatchOpener
   ) throws(PeerFrameError) -> PeerMessage {
     var reader = ByteReader(bytes)
     do {
@@ -18,7 +18,6 @@ extension PeerFrame {
       guard reader.isAtEnd else {
         throw PeerFrameError.trailingBytes(count: reader.remaining)
       }
-      guard message.version <= version else { throw PeerFrameError.notAgreed(message.version) }
       return message
     } catch let error as PeerFrameError {
       throw error

@@ -10,8 +10,6 @@ package enum PeerFrameError: Error, Hashable, Sendable {
   case notAGreeting
   /// The frame's kind does not exist in this version of the protocol.
   case unknownKind(UInt8)
-  /// The frame belongs to this version of the protocol, and the connection has an earlier one.
-  case notAgreed(UInt16)
   /// A field is truncated or has an invalid value.
   case malformed(DecodeError)
   /// There are bytes after the last field.

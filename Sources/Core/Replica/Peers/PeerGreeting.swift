@@ -21,13 +21,8 @@ package struct PeerIdentity: Hashable, Sendable {
   package var clientAddress: String
   /// The feature level of the peer's version (``FeatureLevel``).
   package var featureLevel: Int64
-  /// The history of the peer's log; nil if it repairs its log, or its version sends none.
+  /// The history of the peer's log; nil if it repairs its log.
   package var history: PeerHistory?
-
-  /// ``history``, or one without restore marks for a version that knows none.
-  package var knownHistory: PeerHistory? {
-    history ?? (featureLevel < FeatureLevel.restoreMarks ? PeerHistory() : nil)
-  }
 
   /// An identity with these fields. The defaults mean that the peer does not know or send them.
   package init(
@@ -82,11 +77,16 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   /// The committed logs of the two nodes differ, and a restore mark shows it.
   case otherHistory
 
+  /// What an operator must do if nodes are too far apart for a rolling upgrade.
+  private static let upgradeStep: String =
+    "if a node has a release before 1.6.0, stop all nodes, and start them all with the newer one"
+
   /// What is wrong with the refused node, as the refusing node reports it.
   package var finding: String {
     switch self {
     case .otherCluster: "it belongs to another cluster"
-    case .noCommonVersion: "it supports no version of the peer protocol that this node supports"
+    case .noCommonVersion:
+      "it supports no version of the peer protocol that this node supports: " + Self.upgradeStep
     case .meantForAnother: "its greeting is addressed to another node number"
     case .falseProof: "its signature does not match the public key that it sent"
     case .otherDirectory: "its data directory is not the one recorded for its node number"
@@ -101,7 +101,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
         + " the two nodes"
     case .certificateOfAnother: "its certificate does not identify it as that node of this cluster"
     case .certificateInvalid: "its certificate has expired, or its CA is no longer trusted"
-    case .versionTooOld: "its version has a lower feature level than the log: upgrade it"
+    case .versionTooOld: "its feature level is too low: upgrade it; " + Self.upgradeStep
     case .starting: "this node is starting"
     case .otherHistory: "its log has another history, and one of the two was restored"
     }
@@ -112,7 +112,7 @@ package enum PeerRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     switch self {
     case .otherCluster: "it belongs to another cluster: cluster.name differs"
     case .noCommonVersion:
-      "the nodes support no common version of the peer protocol: upgrade the older node"
+      "the nodes support no common version of the peer protocol: " + Self.upgradeStep
     case .meantForAnother:
       "the node at that address has another number: correct the address in cluster.members,"
         + " or in the member list (syncpay members)"
@@ -230,8 +230,9 @@ package struct SignedGreetings: Hashable, Sendable {
 
 /// The first frame that each side sends, at most ``PeerFrame/greetingByteCountMax`` bytes.
 package struct PeerGreeting: Hashable, Sendable {
-  /// The protocol versions that this build supports.
-  package static let versions: ClosedRange<UInt16> = PeerVersion.oldest...PeerVersion.newest
+  /// The protocol versions that this build supports. A new frame, or a new form or value within
+  /// one, comes with a feature level, so that all members know it once it is used.
+  package static let versions: ClosedRange<UInt16> = 15...15
   /// Length of a nonce, bytes.
   package static let nonceByteCount = 32
 
@@ -317,7 +318,7 @@ extension PeerFrame {
         writer.append(contentsOf: greeting.identity.publicKey)
         writer.append(contentsOf: greeting.nonce)
         writer.append(contentsOf: greeting.certificate.bytes)
-        // Earlier versions refuse a long address in its usual place, and skip it at the end.
+        // A long address follows the feature level, and leaves its usual place empty.
         let address = greeting.identity.clientAddress
         let isLong = address.utf8.count > ClusterMember.shortTextByteCountMax
         for text in [greeting.identity.name, isLong ? "" : address] {
@@ -425,15 +426,13 @@ extension PeerFrame {
       certificate = try digest(&reader, bytes)
       identity.name = try text(&reader, bytes)
       identity.clientAddress = try text(&reader, bytes)
-      // The first version had no such field.
-      identity.featureLevel =
-        reader.isAtEnd ? 1 : Int64(try reader.integer(UInt16.self, in: bytes))
+      identity.featureLevel = Int64(try reader.integer(UInt16.self, in: bytes))
       if let long = try? ClusterMember.text(from: &reader, in: bytes) {
         let isAddress: Bool =
           identity.clientAddress.isEmpty && ClusterMember.isText(long)
           && long.utf8.count > ClusterMember.shortTextByteCountMax
         if isAddress { identity.clientAddress = long }
-        if isAddress || long.isEmpty, high >= PeerVersion.histories {
+        if isAddress || long.isEmpty {
           identity.history = try? PeerHistory(from: &reader, in: bytes)
         }
       }

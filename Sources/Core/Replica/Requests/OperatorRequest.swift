@@ -36,13 +36,12 @@ package enum OperatorRequest: Hashable, Sendable {
 extension OperatorRequest: FeatureGated {
   package var featureLevel: Int64 {
     switch self {
-    case .addLearner(let member): member.featureLevel
-    case .setPolicy(let key, _): key.featureLevel
-    case .setZone: FeatureLevel.dates
-    case .changeAccess(let action, let requester):
-      max(action.featureLevel, FeatureLevel.of(texts: requester))
-    case .raiseLevel(let level): level ?? FeatureLevel.first
-    case .promote, .demote, .remove, .replace, .rotateKey, .transferLeadership: FeatureLevel.first
+    case .setPolicy(let key, let value): key.featureLevel(of: value)
+    case .raiseLevel(let level): level ?? FeatureLevel.base
+    case .changeAccess(let action, _): action.featureLevel
+    case .addLearner, .promote, .demote, .remove, .replace, .rotateKey, .transferLeadership,
+      .setZone:
+      FeatureLevel.base
     }
   }
 }
@@ -79,10 +78,8 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
   case inDoubt
   /// Hybrid time is not ahead of the clocks, so a new era is not needed.
   case logNotAhead
-  /// ``OperatorResult/notUpgraded(_:)`` in a version of the peer protocol that names no member.
-  case membersTooOld
   /// The API key exists or does not exist, its principal has no rules, or there are too many.
-  case accessInvalid
+  case accessInvalid = 17
   /// Only the member itself can carry this out: the request must be sent to its node.
   case otherMember
 
@@ -108,9 +105,6 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .inDoubt: "The request was started, but its result is not known; check the members"
     case .logNotAhead:
       "The log's time is not ahead of the clocks of a majority: it does not need to be set back"
-    case .membersTooOld:
-      "Not every member has announced a version that supports this: for its first use, all "
-        + "members must be upgraded and running"
     case .otherMember: "A node generates its own keys: send the request to that node"
     case .accessInvalid:
       "The change is not possible. To revoke an API key, check its id with syncpay keys list. A "
@@ -137,7 +131,6 @@ package enum OperatorRefusal: UInt8, Error, Hashable, Sendable, CaseIterable {
     case .valueInvalid: "value_invalid"
     case .inDoubt: "in_doubt"
     case .logNotAhead: "log_not_ahead"
-    case .membersTooOld: "members_too_old"
     case .accessInvalid: "access_invalid"
     case .otherMember: "other_member"
     }

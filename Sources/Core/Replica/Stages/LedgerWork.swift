@@ -25,6 +25,8 @@ package struct AppliedFacts: Sendable {
   package fileprivate(set) var ledgerDigest: Digest256
   /// Numbers of events by outcome.
   package fileprivate(set) var counts: LedgerCounts
+  /// Whether the log has an operation of a client.
+  fileprivate(set) var hasOperations: Bool
   /// Number of steps that moved money.
   package fileprivate(set) var movementCount: UInt64
   /// See `LedgerState.openSegmentSteps`.
@@ -47,6 +49,7 @@ package struct AppliedFacts: Sendable {
     lastHash = state.lastHash
     ledgerDigest = state.ledger.digest
     counts = state.ledger.counts
+    hasOperations = state.ledger.hasOperations
     movementCount = state.ledger.movementCount
     segmentSteps = state.ledger.openSegmentSteps
     cluster = state.ledger.cluster

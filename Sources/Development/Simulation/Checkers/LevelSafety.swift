@@ -7,7 +7,8 @@ import SegmentLog
 ///
 /// - No log holds a record above the level that it has at that batch, and its level never falls.
 /// - No node stores a level that it does not know.
-/// - A level is raised only on request or in a new cluster, and only while every member is
+/// - A log gets the base level before any other event, or a higher one that no connected member
+///   lacks. After that the level is raised only on request, and only while every member is
 ///   connected to the leader and has announced it.
 /// - A checkpoint has the line of a level exactly if the log has that level at its batch.
 struct LevelSafety {
@@ -28,9 +29,11 @@ struct LevelSafety {
   /// Records that a request which needs this level has reached a node.
   mutating func request(_ level: Int64) { requested = max(requested, level) }
 
-  /// Checks a batch that a node appends to its log. Returns the new level if the batch is new and
-  /// raises it.
-  mutating func appends(_ batch: Batch, at host: SimulatedHost) throws(Violation) -> Int64? {
+  /// Checks a batch that a node appends to its log. Returns the old and the new level if the batch
+  /// is new and raises it.
+  mutating func appends(_ batch: Batch, at host: SimulatedHost) throws(Violation)
+    -> (from: Int64, to: Int64)?
+  {
     let place = "node \(host.id.rawValue), batch \(batch.index.rawValue)"
     guard let before = levels[batch.header.previousHash] else {
       throw Violation("batches follow known ones", place)
@@ -44,16 +47,20 @@ struct LevelSafety {
     }
     highestLogged = max(highestLogged, after)
     let isNew = levels.updateValue(after, forKey: batch.header.hash) == nil
-    return isNew && after > before ? after : nil
+    return isNew && after > before ? (before, after) : nil
   }
 
   /// Checks that the node of `host` may raise the level, as the leader of these members.
-  func raises(to level: Int64, at host: SimulatedHost, members: [NodeID]) throws(Violation) {
+  func raises(
+    from before: Int64, to level: Int64, at host: SimulatedHost, members: [NodeID]
+  ) throws(Violation) {
     let action = "node \(host.id.rawValue) raises the level to \(level)"
-    guard level <= requested || host.hasStartedEmpty else {
+    let isFirst: Bool = before == FeatureLevel.first
+    guard level <= requested || isFirst else {
       throw Violation("only a request or a new cluster raises the level", action)
     }
-    for member in members where member != host.id && host.peerLevels[member] ?? 0 < level {
+    for member in members
+    where member != host.id && host.peerLevels[member] ?? (isFirst ? level : 0) < level {
       throw Violation(
         "all members have a new level",
         "\(action), but node \(member.rawValue) "
@@ -79,9 +86,11 @@ struct LevelSafety {
     var cursor = RecordCursor(span)
     var needed = FeatureLevel.first
     while let record = try? cursor.next(in: span) {
-      if record.kind == .access { needed = max(needed, FeatureLevel.access) }
-      if record.isFromClient, record.kind != .payment {
-        needed = max(needed, FeatureLevel.accounts)
+      if batch.raisedLevel == nil { needed = max(needed, FeatureLevel.base) }
+      if record.kind == .policy, let change = try? PolicyChange(record.body, in: span),
+        change.key == .accountsOpen
+      {
+        needed = max(needed, change.featureLevel)
       }
       if trial.isNeededBy(record, span) { needed = trial.level }
     }

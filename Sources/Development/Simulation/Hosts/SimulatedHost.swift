@@ -18,7 +18,7 @@ final class SimulatedHost {
   var configured: [ClusterMember] = []
   /// Whether the node waits to be added to a cluster, instead of starting one.
   var isJoining = false
-  var founding = Founding.afterTries
+  var founding = Founding.withAll
   /// Whether its next process gets `--vouch-for-log`.
   var isVouchedFor: Bool = false
   /// Whether the machine is unused.
@@ -45,8 +45,6 @@ final class SimulatedHost {
   var options: NodeOptions
   /// The feature level of the installed version. It changes only while no process runs.
   var level = FeatureLevel.current
-  /// Whether the running process found no log at its start.
-  var hasStartedEmpty = false
   /// The levels of the peers that the running process was told are connected.
   var peerLevels: [NodeID: Int64] = [:]
   /// Number of processes started so far. It identifies the running process.

@@ -41,8 +41,6 @@ package enum Canary: String, Sendable, CaseIterable {
   case downMemberCounted = "down-member-counted"
   /// A client's record is logged before the log has the feature level that it needs.
   case levelNotAwaited = "level-not-awaited"
-  /// After a restore, a node grants a read because it has applied the leader's index.
-  case equalIndexTrusted = "equal-index-trusted"
   /// After a restore, a node confirms a retry from its own ledger.
   case retryConfirmedAlone = "retry-confirmed-alone"
   /// Nodes do not compare their restore marks.

@@ -1,10 +1,7 @@
-import LedgerRecords
 import Bytes
 
-/// The versions in a world. A machine runs either this version or one earlier one.
+/// The versions in a world. A machine runs either this version or the last release.
 package struct LevelOptions: Sendable {
-  /// The feature level of the earlier version.
-  package var earlierLevel: Int64 = FeatureLevel.current - 1
   /// The share of machines that begin with the earlier version, in permille.
   package var earlierPermille = 0
   /// The share of payments that need the current feature level, in permille.
@@ -16,7 +13,6 @@ package struct LevelOptions: Sendable {
   package init() {}
 
   init(_ random: inout SeededGenerator) {
-    earlierLevel = Int64(random.number(1...Int(FeatureLevel.current) - 1))
     earlierPermille = random.pick([0, 0, 300, 1000])
     newPaymentPermille = random.pick([0, 10, 100])
     finalizePermille = random.pick([0, 100, 300])

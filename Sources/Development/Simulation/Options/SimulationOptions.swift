@@ -287,9 +287,6 @@ package struct SimulationOptions: Sendable {
     case .secondLedger: losesMajority = true
     case .retryConfirmedAlone, .restoreMarkIgnored, .outdatedNodeVotes:
       (losesMajority, restoresMajority) = (false, true)
-    case .equalIndexTrusted:
-      // Below the level of restore marks, only the hashes protect reads.
-      (losesMajority, restoresMajority, levels.earlierPermille) = (false, true, 1000)
     case .voteNotPersisted:
       nodeCount = 3
       useShortElections()

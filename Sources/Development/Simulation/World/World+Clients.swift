@@ -162,7 +162,7 @@ extension World {
     switch call.answer {
     case .stands:
       statistics.acknowledgedCount += 1
-      if call.request.simulatedLevel >= FeatureLevel.accounts { statistics.newPaymentCount += 1 }
+      if call.request.simulatedLevel > FeatureLevel.base { statistics.newPaymentCount += 1 }
       finish(call.operation)
       if workload.random.chance(300) { beginRead(of: workload.operations[call.operation].draft) }
       if workload.random.chance(300) {
@@ -172,7 +172,7 @@ extension World {
     case .idReused: finish(call.operation)
     // The upgrade may never end.
     case .refused
-    where call.request.simulatedLevel >= FeatureLevel.accounts && workload.random.chance(500):
+    where call.request.simulatedLevel > FeatureLevel.base && workload.random.chance(500):
       finish(call.operation)
     case .none, .refused, .inDoubt:
       let attempt = workload.operations[call.operation].calls.count

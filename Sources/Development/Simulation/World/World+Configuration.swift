@@ -26,6 +26,9 @@ extension World {
     configuration.appendByteCountMax = node.appendByteCountMax
     configuration.raft.inFlightByteCountMax = 2 * node.appendByteCountMax
     configuration.features = features(of: host)
+    if host.level == FeatureLevel.current, options.seed % 4 != 0 {
+      configuration.firstRules = options.seed % 4 == 1 ? .safe : .lenient
+    }
     configuration.members = host.configured
     configuration.founding = options.canary == .secondLedger ? .atOnce : host.founding
     configuration.publicKey = publicKey(of: host)
@@ -53,7 +56,6 @@ extension World {
     case .datedIntoClosedDay: configuration.ledgerCanary = .datesIntoClosedDays
     case .oldIDsForgotten: configuration.ledgerCanary = .forgetsOldIDs
     case .wrongFileSearched: configuration.ledgerCanary = .searchesWrongFile
-    case .equalIndexTrusted: configuration.historyCanary = .trustsEqualIndexes
     case .retryConfirmedAlone: configuration.historyCanary = .confirmsRetriesAlone
     case .restoreMarkIgnored: configuration.historyCanary = .ignoresRestoreMarks
     case .outdatedNodeVotes: configuration.historyCanary = .letsOutdatedNodesVote

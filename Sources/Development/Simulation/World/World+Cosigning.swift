@@ -47,7 +47,7 @@ extension World {
     trace.note(now, "node \(host.id.rawValue): \(note)")
     // A voter may leave before it has signed the change that removes it.
     if case .successionBroken = note { return }
-    // Below the level of restore marks, nodes of two histories stay connected.
+    // Until a restore mark is committed, nodes of two histories stay connected.
     guard liveHistory == nil else { return }
     fail("checkpoints agree", "node \(host.id.rawValue): \(note)")
   }

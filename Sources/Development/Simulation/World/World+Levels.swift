@@ -7,10 +7,9 @@ import SegmentLog
 
 /// Rolling upgrades: machines change their version while the world runs.
 ///
-/// An earlier version is the current code with a lower feature level, and the version of the peer
-/// protocol that belongs to it. An operator takes a machine back only while no log has a higher
-/// level. A leader may raise it in the next moment; the machine is then refused until it is
-/// upgraded again, at the latest when the faults end.
+/// The last release is the current code with the base level. An operator takes a machine back only
+/// while no log has a higher level. A leader may raise it in the next moment; the machine is then
+/// refused until it is upgraded again, at the latest when the faults end.
 extension World {
   /// Returns the features of a host's next process.
   func features(of host: SimulatedHost) -> FeatureSet {
@@ -26,16 +25,16 @@ extension World {
   /// machine.
   func continueUpgrade(at host: SimulatedHost) -> Bool {
     if levelRandom.chance(options.levels.finalizePermille) {
-      guard host.process != nil, host.level >= FeatureLevel.levelRequests else { return false }
+      guard host.process != nil else { return false }
       ask(.raiseLevel(to: nil), at: host)
       return true
     }
     // Most steps go forward, so that many worlds reach the new level.
     let behind = hosts.filter { $0.level < FeatureLevel.current }
-    let mayGoBack = checks.levels.highestLogged <= options.levels.earlierLevel
+    let mayGoBack = checks.levels.highestLogged <= FeatureLevel.base
     if mayGoBack, host.level == FeatureLevel.current, levelRandom.chance(300) {
       statistics.takenBackCount += 1
-      install(options.levels.earlierLevel, on: host)
+      install(FeatureLevel.base, on: host)
       return true
     }
     guard !behind.isEmpty else { return false }
@@ -68,10 +67,11 @@ extension World {
   /// Checks a batch that a node appends to its log.
   func checkLevel(of batch: Batch, at host: SimulatedHost) {
     check { () throws(Violation) in
-      guard let level = try checks.levels.appends(batch, at: host) else { return }
+      guard let (before, level) = try checks.levels.appends(batch, at: host) else { return }
       let members = host.log.reversed().lazy.compactMap(\.membershipChange).first?.members
-      try checks.levels.raises(to: level, at: host, members: (members ?? host.configured).map(\.id))
-      if !host.hasStartedEmpty { statistics.levelRaiseCount += 1 }
+      try checks.levels.raises(
+        from: before, to: level, at: host, members: (members ?? host.configured).map(\.id))
+      if before > FeatureLevel.first { statistics.levelRaiseCount += 1 }
     }
   }
 
@@ -91,15 +91,6 @@ extension World {
     guard needed <= host.level else { return false }
     checks.levels.request(needed)
     return true
-  }
-}
-
-extension SimulatedHost {
-  /// The newest version of the peer protocol that the machine's node supports.
-  var peerVersion: UInt16 {
-    guard level < FeatureLevel.restoreMarks else { return PeerVersion.newest }
-    guard level < FeatureLevel.longTexts else { return PeerVersion.results }
-    return level >= FeatureLevel.levelRequests ? PeerVersion.levelRequests : PeerVersion.oldest
   }
 }
 

@@ -10,7 +10,7 @@ extension World {
   private static let lostMajorityNanoseconds = 5 * Span.second
 
   /// With `cluster.may_found = false` any number of the others are down. With the default setting,
-  /// one of the first members runs with the ledger.
+  /// one of the first members keeps the ledger, whether it runs or not.
   func loseMajority() {
     var lost = hosts.filter { !$0.isSpare && !$0.isJoining }
     let keeper = lost.first { host in
@@ -20,12 +20,15 @@ extension World {
     let reliesOnKeeper = keeper != nil && options.nodeCount > 2 && faultRandom.chance(500)
     if reliesOnKeeper { lost.removeAll { $0 === keeper } }
     trace.note(now, "the nodes \(lost.map(\.id.rawValue)) lose their disks")
+    if reliesOnKeeper, let keeper, faultRandom.chance(500) {
+      crash(keeper, losesPower: true, "is down while the others lose their disks")
+    }
     for host in lost { crash(host, losesPower: false, "is about to lose its disk") }
     for host in lost {
       wipeDisk(host)
       host.isGhost = true
       host.lostReason = nil
-      host.founding = reliesOnKeeper ? .afterTries : .never
+      host.founding = reliesOnKeeper ? .withAll : .never
       schedule(.start(host.position), in: faultRandom.span(0...500 * Span.millisecond))
     }
     statistics.lostMajorityCount += 1

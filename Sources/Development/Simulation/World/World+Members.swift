@@ -113,7 +113,7 @@ extension World {
     // Usually refused, because the log is not ahead of the clocks.
     case 3: .setPolicy(.clockEra, to: nextEra)
     case 6: .setPolicy(.overdraft, to: faultRandom.pick([0, 1]))
-    case 7: .setPolicy(.accountsOpen, to: faultRandom.pick([0, 1]))
+    case 7: .setPolicy(.accountsOpen, to: faultRandom.pick([0, 1, AccountRules.safeValue]))
     case 4 where options.workload.otherPermille > 0: .setZone(faultRandom.pick(Workload.zones))
     default: .setPolicy(.retainDays, to: Int64(faultRandom.number(0...36_500)))
     }

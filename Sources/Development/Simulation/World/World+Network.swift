@@ -12,8 +12,7 @@ extension World {
   func send(_ message: PeerMessage, from host: SimulatedHost, to peer: NodeID) {
     if liveHistory != nil, case .raft = message { host.hasTakenPart = true }
     guard let target = self.host(of: peer)?.position,
-      let connection = network[side: host.position, target].connection,
-      let message = message.expressed(in: min(host.peerVersion, hosts[target].peerVersion))
+      let connection = network[side: host.position, target].connection
     else { return }
     if case .append(_, let batches) = message { hosts[target].sentBatchCount += batches.count }
     var writer = ByteWriter(capacity: 64)
@@ -61,11 +60,6 @@ extension World {
     } catch {
       return fail("frames decode", "from node \(frame.ids.from.rawValue): \(error)")
     }
-    guard message.version <= host.peerVersion else {
-      // A late copy that was sent to an earlier process, before the machine was taken back.
-      guard network[side: frame.to, frame.from].connection == frame.connection else { return }
-      return fail("frames have the agreed version", "from node \(frame.ids.from.rawValue)")
-    }
     if host.repair != nil { return receiveInRepair(message, from: frame.ids.from, at: host) }
     if case .operatorRequest(_, let request) = message, !isBearable(request, at: host) { return }
     act(host, host.life) { node, time in
@@ -78,7 +72,6 @@ extension World {
   func dial(_ one: Int, _ other: Int) {
     guard network[side: one, other].connection == nil else { return }
     guard mayTalk(one, other), network.isOpen(one, other) else {
-      tried(one, other, .failed)
       let retry = network.random.span(50 * Span.millisecond...Span.second)
       return schedule(.dial(one, other), in: retry)
     }
@@ -95,9 +88,8 @@ extension World {
       network.isOpen(one, other), network[side: one, other].connection == nil
     else { return schedule(.dial(one, other), in: 100 * Span.millisecond) }
     let isRefused = [refuses(one, other), refuses(other, one)].contains(true)
-    tried(one, other, .hasLedger)
+    reportLedgers(one, other)
     guard !isRefused else {
-      tried(one, other, .failed)
       return schedule(.dial(one, other), in: Span.second)
     }
     // The other side may still hold an older connection because it has not seen its end.
@@ -108,14 +100,14 @@ extension World {
     notice(other, one, isUp: true)
   }
 
-  /// Reports an attempt to those of both nodes that have empty logs. A greeting shows a ledger by
+  /// Reports the other's ledger to a node with an empty log. A greeting shows a ledger by
   /// its last change of members.
-  private func tried(_ one: Int, _ other: Int, _ result: ConnectionAttempt) {
+  private func reportLedgers(_ one: Int, _ other: Int) {
     for (host, peer) in [(hosts[one], hosts[other]), (hosts[other], hosts[one])]
     where host.process?.node.isEmptyFounder == true {
-      guard result != .hasLedger || peer.process?.node.snapshot().membersSequence ?? .zero > .zero
+      guard peer.process?.node.snapshot().membersSequence ?? .zero > .zero
       else { continue }
-      act(host, host.life) { node, _ in node.tried(peer.id, result) }
+      act(host, host.life) { node, _ in node.tried(peer.id, .hasLedger) }
     }
   }
 
@@ -154,9 +146,7 @@ extension World {
     var identity: PeerIdentity = PeerIdentity(
       directoryID: host.greetingDirectoryID, publicKey: publicKey(of: host),
       featureLevel: host.level)
-    if host.peerVersion >= PeerVersion.histories {
-      identity.history = host.process?.progress.history
-    }
+    identity.history = host.process?.progress.history
     return identity
   }
 

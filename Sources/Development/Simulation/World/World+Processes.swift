@@ -44,7 +44,7 @@ extension World {
     checkPassedOver(recovery.snapshotNotes, at: host)
     try findLog(
       host, reader, through: recovery.positions.last?.index ?? .zero, isUnreadThrough: began)
-    (host.hasStartedEmpty, host.peerLevels) = (host.log.isEmpty, [:])
+    host.peerLevels = [:]
     let environment = SimulatedEnvironment(world: self, host: host)
     let node = ReplicaDriver(
       replica: recovery.takeReplica(), clock: clockConfiguration(host),

@@ -52,10 +52,6 @@ extension World {
     for host in restored where faultRandom.chance(700) { stop(host) }
     resumeInTurn(restored)
     sendRequests(for: Span.second)
-    // Without a mark, nothing keeps the abandoned history from disturbing the restored one.
-    guard backup.contains(where: { $0.raisedLevel ?? 0 >= FeatureLevel.restoreMarks }) else {
-      return
-    }
     // An old node knows only the old keys, so it cannot connect to a node with a new one. If it
     // was elected with the help of the others, that node must be replaced.
     if losesKeys, liveHistory?.hasOldLeader == true { return }

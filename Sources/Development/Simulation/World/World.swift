@@ -80,7 +80,7 @@ package final class World {
     var versions = SeededGenerator(seed: options.seed, concern: .levels)
     for host in hosts {
       if versions.chance(options.levels.earlierPermille) {
-        host.level = options.levels.earlierLevel
+        host.level = FeatureLevel.base
       }
       host.isSpare = host.position >= first.count
       host.configured = first

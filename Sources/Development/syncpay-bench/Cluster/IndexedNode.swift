@@ -76,8 +76,9 @@ struct IndexedNode: Sendable {
     let payments = Task {
       var times: [Double] = []
       repeat {
-        times.append(
-          try await time("POST /v1/payments", #"{"sender":"a","receiver":"b","amount":1}"#).0)
+        let id: String = "beside-\(UInt64.random(in: 0 ... .max))"
+        let body: String = #"{"transaction_id":"\#(id)","sender":"a","receiver":"b","amount":1}"#
+        times.append(try await time("POST /v1/payments", body).0)
       } while !Task.isCancelled
       return times
     }

@@ -85,7 +85,10 @@ struct SandboxCommand: BenchCommand {
       "type": "hold", "sender": "ann", "receiver": "shop", "amount": "1",
       "timeout_seconds": .number("604800"),
     ]
-    _ = try await post("/v1/operations?entries=false", .array(Array(repeating: hold, count: holds)))
+    let all: [JSONDocument] = (0..<holds).map {
+      hold.setting(["transaction_id"], to: .string("h\($0)"))
+    }
+    _ = try await post("/v1/operations?entries=false", .array(all))
     return [
       started, try await post("/v1/sandbox/clock", ["advance_seconds": .number("31536000")]),
       try await post("/v1/sandbox/reset", [:]),

@@ -81,7 +81,6 @@ const references = ({ reference, original_reference: original }) => h("span", {}
 /** @param {Account} found */
 function terms(found) {
   const limits = found.spending_limits ?? [];
-  // The form for one limit also works while the cluster is below feature level 9.
   const isSimple = limits.length < 2 && !limits[0]?.restore_released;
   /** @type {[string, import("./dom.js").Child][]} */
   const spending = limits.length === 0 ? [["Spending limit", "none"]] : limits.flatMap((limit) => [

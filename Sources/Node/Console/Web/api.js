@@ -44,8 +44,10 @@ export const hasKey = () => sessionStorage.getItem(keyName) !== null;
  * @param {string} role @param {string} [account]
  */
 export function may(role, account) {
+  const covers = (/** @type {string} */ prefix) =>
+    account === undefined || account === prefix || account.startsWith(prefix.endsWith("/") ? prefix : `${prefix}/`);
   return identity.rules?.some((rule) => rule === role ||
-    (rule.startsWith(`${role}=`) && (account?.startsWith(rule.slice(role.length + 1)) ?? true))) ?? true;
+    (rule.startsWith(`${role}=`) && covers(rule.slice(role.length + 1)))) ?? true;
 }
 
 /**

@@ -8,7 +8,7 @@ import { cell } from "./operations.js";
 
 /** @typedef {{from: string, through: string}} Period */
 /** @typedef {{name?: string, currency: string, opening: string, received: string, sent: string, closing: string, closing_debit: string, closing_credit: string}} Row */
-/** @typedef {{rows: Row[], totals: Row[], final: boolean, sequence: number, ledger: string, zone: string, filter: {prefixes: string[]}, next_cursor: ?string}} Sheet */
+/** @typedef {{rows: Row[], totals: Row[], final: boolean, sequence: number, ledger: string, zone: string, filter: {prefixes: string[], accounts?: string[]}, next_cursor: ?string}} Sheet */
 /** @typedef {{date: string, transaction_id: string, type: string, other_account: string, reference: ?string, amount: string, balance: string}} Line */
 /** @typedef {{zone: string, today: string, closed_through: ?string, closings: {through: string, transaction_id: string, time: string}[]}} Periods */
 
@@ -19,8 +19,8 @@ const later = (day, count) => new Date((Date.parse(day) || 0) + count * 86400000
 const standing = (isFinal) => h("p", {}, isFinal ? badge("good", "Closed: these figures never change") : badge("plain", "Open"));
 
 /** @param {Sheet} page */
-const scope = ({ filter: { prefixes } }) =>
-  prefixes.length === 0 ? "no accounts" : prefixes[0] === "" ? "all accounts" : `accounts that begin with ${prefixes.join(" or ")}`;
+const scope = ({ filter: { prefixes, accounts } }) => (accounts ? `${accounts.join(", ")}, and ` : "")
+  + (prefixes.length === 0 ? "no accounts" : prefixes[0] === "" ? "all accounts" : `accounts that begin with ${prefixes.join(" or ")}`);
 
 /**
  * Saves all accounts below a prefix, with the columns of `syncpay trial-balance`.
@@ -87,14 +87,12 @@ export async function books(query) {
   const [prefix, account] = [query.get("prefix") ?? "", query.get("account")];
   const parts = prefix.match(/[^/]*\//g) ?? [];
   const lastOver = through < periods.today ? through : later(`${periods.today.slice(0, 8)}01`, -1);
-  // Below level 7 the check of the figures would raise the level, and end the way back to the earlier version.
-  const isChecked = may("policy") && (await get("v1/members")).feature_level >= 7;
   /** @type {?Sheet} */
   const page = account ? null : await get("v1/trial-balance", { ...period, prefix, depth: prefix.split("/").length, limit: 50, cursor: query.get("cursor") });
   return [
     (prefix || account) && h("p", { class: "trail" }, link("books", period, "All accounts"), ...parts.flatMap((part, place) =>
       [" › ", link("books", { ...period, prefix: parts.slice(0, place + 1).join("") }, part)])),
-    heading("", "Books", may("policy") && button("Close a period…", () => closePeriod(lastOver, isChecked ? page?.sequence : undefined), true)),
+    heading("", "Books", may("policy") && button("Close a period…", () => closePeriod(lastOver, page?.sequence), true)),
     card(account ? "Entries by date" : "Trial balance",
       filters("books", query, "Show", field("First day", input("from", period.from, { type: "date" })),
         field("Last day", input("through", through, { type: "date" }))),

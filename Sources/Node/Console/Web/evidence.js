@@ -347,7 +347,8 @@ const rejections = `transaction_id_reused balance_overflow same_account currency
   unknown_account account_frozen account_closed above_ceiling account_exists version_differs balance_not_zero currency_exists
   hold_unknown hold_captured hold_voided hold_expired amount_too_precise above_hold payment_unknown above_refundable holds_full
   holds_open check_failed currencies_full period_closed period_not_over zone_differs period_changed below_captured
-  above_spending_limit amount_changed operation_unknown total_not_reached currency_differs`.split(/\s+/);
+  above_spending_limit amount_changed operation_unknown total_not_reached currency_differs above_amount_max
+  state_stricter`.split(/\s+/);
 
 /** @param {Uint8Array} statement @returns {Outcome} */
 function readStatement(statement) {

@@ -82,7 +82,8 @@ function checkpoint(text, metrics) {
   const [, events, root] = text.split("\n");
   const signers = [...new Set([...text.matchAll(/^— \S+\/\S+\/(\S+) /gm)].map((match) => match[1]))].sort();
   return facts([
-    ["Events", count(Number(events))], ["Age", duration(Math.ceil(metrics.sum("checkpoint_age_seconds") ?? 0))],
+    ["Events", count(Number(events))],
+    ["Age", metrics.samples.length ? duration(Math.ceil(metrics.sum("checkpoint_age_seconds") ?? 0)) : "unknown"],
     ["Signed by", signers.join(", ")], ["Root", h("code", {}, root)],
   ]);
 }
@@ -148,12 +149,14 @@ export async function overview(_, signal) {
   const isOperator = may("operate");
   const isAuditor = may("audit") || may("backup");
   async function update() {
-    const [own, metrics, cluster, status, signed, found] = await Promise.all([
-      health(), Metrics.read(), unlessRefused(true, () => get("v1/members")),
+    const [own, measured, cluster, status, signed, found] = await Promise.all([
+      health(), unlessRefused(isOperator || may("metrics"), Metrics.read), unlessRefused(true, () => get("v1/members")),
       unlessRefused(isOperator || isAuditor, () => get("status")),
       unlessRefused(isAuditor || may("read:events"), () => request("v1/checkpoint")),
       unlessRefused(isOperator, () => get("v1/findings")),
     ]);
+    const metrics = measured ?? new Metrics("");
+    const unmeasured = () => absent(isOperator || may("metrics"), "metrics");
     const recent = history.filter((sample) => metrics.milliseconds - sample.milliseconds < 90000);
     history = [...recent, metrics].slice(-sampleCount);
     const said = sentence(own, cluster, found?.findings ?? []);
@@ -161,10 +164,10 @@ export async function overview(_, signal) {
     if (said.textContent !== state.textContent) fill(state, said);
     fill(rest,
       columns(
-        card("Operations a second", liveChart("Applied and rejected operations a second",
+        card("Operations a second", !measured ? unmeasured() : liveChart("Applied and rejected operations a second",
           { applied: operations(/outcome="applied"/), rejected: operations(/outcome="(?!applied|duplicate)/) },
           (rate) => count(Number(rate.toPrecision(3))))),
-        card(`Response time at ${own.node_id}`, liveChart("Median and 99th percentile of the response time",
+        card(`Response time at ${own.node_id}`, !measured ? unmeasured() : liveChart("Median and 99th percentile of the response time",
           { median: latency(0.5), "99 %": latency(0.99) }, duration))),
       columns(
         card("Nodes", ...cluster ? members(cluster) : [absent(true, "")]),
@@ -172,7 +175,7 @@ export async function overview(_, signal) {
           : [absent(isOperator || isAuditor, "operate")])),
       columns(
         card("Newest checkpoint", signed ? checkpoint(signed, metrics) : absent(isAuditor || may("read:events"), "audit")),
-        card(`Disk of ${own.node_id}`, disk(metrics)),
+        card(`Disk of ${own.node_id}`, measured ? disk(metrics) : unmeasured()),
         card("Needs attention", found ? advice(found.findings) : absent(isOperator, "operate"))));
     return cluster;
   }

@@ -66,6 +66,8 @@ export const outcomeCodes = [
   "operation_unknown",
   "total_not_reached",
   "currency_differs",
+  "above_amount_max",
+  "state_stricter",
 ];
 
 /** @typedef {string} Decimal */
@@ -84,6 +86,7 @@ export const outcomeCodes = [
  * @property {string | null} floor
  * @property {Decimal | null} ceiling
  * @property {string} state
+ * @property {boolean} [opened]
  * @property {number} version
  * @property {number} entry_count
  * @property {Metadata} metadata

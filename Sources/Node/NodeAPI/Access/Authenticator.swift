@@ -10,7 +10,7 @@ package enum AuthenticationMode: String, Sendable, CaseIterable {
   /// Requests with an API key are checked; the others are served as with ``off``. For the time in
   /// which the clients of a running cluster receive their keys.
   case optional
-  /// Every request needs credentials, except those that load balancers and monitors send.
+  /// Every request needs credentials, except those that load balancers send.
   case required
 }
 
@@ -53,7 +53,7 @@ package final class Authenticator: Sendable {
     HTTPProblem.credentialsMissing.code: "none", HTTPProblem.credentialsDisagree.code: "several",
   ]
 
-  let mode: AuthenticationMode
+  package let mode: AuthenticationMode
   /// The interval that contains the true time, seconds since 1970.
   private let trueSeconds: @Sendable () -> ClosedRange<Int64>
   private let counters: NodeCounters
@@ -79,7 +79,7 @@ package final class Authenticator: Sendable {
     for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState,
     catchUp: () async throws(HTTPProblem) -> Void = {}
   ) async throws(HTTPProblem) -> RequestParty {
-    guard checks(credentials, at: endpoint) else { return .anyone }
+    guard checks(credentials, at: endpoint, state) else { return .anyone }
     let hasNone = credentials.certificate == nil && credentials.authorization == nil
     var bearer: Bearer? = bearer(in: credentials)
     if case .unverifiedToken(let text)? = bearer, let tokens {
@@ -91,7 +91,8 @@ package final class Authenticator: Sendable {
       // Read once: a key that arrives between two reads would look like a wrong one.
       let known = state()
       do { return try party(for: endpoint, credentials.certificate, bearer, by: known) } catch {
-        guard mayBeNew(error, credentials, known.table) else { throw error }
+        guard mayBeNew(error, credentials, known.table), known.hasLeader || !endpoint.isMetrics
+        else { throw error }
       }
       try await catchUp()
       return try party(for: endpoint, credentials.certificate, bearer, by: state())
@@ -112,14 +113,16 @@ package final class Authenticator: Sendable {
   package func knownParty(
     for endpoint: Endpoint, _ credentials: Credentials, _ state: @autoclosure () -> AccessState
   ) -> RequestParty? {
-    guard checks(credentials, at: endpoint) else { return .anyone }
+    guard checks(credentials, at: endpoint, state) else { return .anyone }
     return try? party(for: endpoint, credentials.certificate, bearer(in: credentials), by: state())
   }
 
-  private func checks(_ credentials: Credentials, at endpoint: Endpoint) -> Bool {
+  private func checks(
+    _ credentials: Credentials, at endpoint: Endpoint, _ state: () -> AccessState
+  ) -> Bool {
     // Certificates gave all rights before.
-    mode != .off && !endpoint.roles.isEmpty
-      && (mode != .optional || credentials.authorization != nil)
+    mode != .off && !endpoint.isPublic && (mode != .optional || credentials.authorization != nil)
+      && (!endpoint.isMetrics || state().guardsMetrics)
   }
 
   /// Whether the cause of a refusal may be a key or a rule that this node has not applied yet. An
@@ -138,9 +141,9 @@ package final class Authenticator: Sendable {
     for endpoint: Endpoint, _ certificate: CertificateVerdict?, _ bearer: Bearer?,
     by state: AccessState
   ) throws(HTTPProblem) -> RequestParty {
-    guard state.leaderlessNanoseconds ?? 0 < Self.leaderlessNanosecondsMax else {
-      throw .accessUnknown
-    }
+    // Operators need the metrics most during an outage.
+    guard state.leaderlessNanoseconds ?? 0 < Self.leaderlessNanosecondsMax || endpoint.isMetrics
+    else { throw .accessUnknown }
     let principal = try principal(certificate, bearer, state.table, trueSeconds())
     // Swift compares texts by meaning: some names with other characters would equal valid ones.
     let rules = AccessAction.isPrincipal(principal) ? state.table.rules[principal] : nil
@@ -215,11 +218,22 @@ package struct AccessState: Sendable {
   /// How long the node has known no leader; nil if it knows one. `.max` until the node has caught
   /// up after its start.
   var leaderlessNanoseconds: Int64?
+  /// Whether the log has the level from which metrics need a role.
+  var guardsMetrics: Bool
 
-  package init(table: AccessTable = AccessTable(), leaderlessNanoseconds: Int64? = nil) {
+  package init(
+    table: AccessTable = AccessTable(), leaderlessNanoseconds: Int64? = nil,
+    featureLevel: Int64 = FeatureLevel.current
+  ) {
     self.table = table
     self.leaderlessNanoseconds = leaderlessNanoseconds
+    guardsMetrics = featureLevel >= FeatureLevel.safeDefaults
   }
+
+  package var hasHadPrincipal: Bool { table.hasHadPrincipal }
+  package var hasLeader: Bool { leaderlessNanoseconds == nil }
+  /// Whether the node has applied everything that was committed before its start.
+  package var hasCaughtUp: Bool { leaderlessNanoseconds != .max }
 }
 
 extension HTTPProblem {
@@ -242,10 +256,18 @@ extension HTTPProblem {
     "The Authorization field and the client certificate belong to different principals; send only"
       + " one")
 
-  static let accessUnknown = HTTPProblem(
+  package static let accessUnknown = HTTPProblem(
     503, "access_unknown",
     "This node may have missed changes of clients' permissions, because it knows no "
       + "leader; send the request to another node", retryAfterSeconds: 1)
+
+  /// Adds to ``accessUnknown`` why the node has no leader, which `/readyz` shows to everybody.
+  package func explained(by cause: () -> Unavailability?) -> HTTPProblem {
+    guard self == .accessUnknown, let cause = cause() else { return self }
+    var problem: HTTPProblem = self
+    problem.sentence += ". It is not ready: \(cause.reason)"
+    return problem
+  }
 
   fileprivate static let tooManyFailures = HTTPProblem(
     429, "too_many_failures", "Too many invalid credentials were sent from this address",

@@ -13,18 +13,18 @@ package struct ListenerAccess: Sendable {
   var needsCertificate = false
   /// Whether it is an administration socket.
   package var isLocal = false
-  /// The addresses under which browsers need no key. Empty if they always need one.
-  package var addresses: [HostPort] = []
+  /// The names under which browsers need no key. Empty if they always need one.
+  package var hostNames: [String] = []
 
   package init(
     servesAdministration: Bool = true, servesPayments: Bool = true, needsCertificate: Bool = false,
-    isLocal: Bool = false, addresses: [HostPort] = []
+    isLocal: Bool = false, hostNames: [String] = []
   ) {
     self.servesAdministration = servesAdministration
     self.servesPayments = servesPayments
     self.needsCertificate = needsCertificate
     self.isLocal = isLocal
-    self.addresses = addresses
+    self.hostNames = hostNames
   }
 
   package init() {}
@@ -33,18 +33,21 @@ package struct ListenerAccess: Sendable {
   /// and port; nil if it is served.
   ///
   /// Browsers let no page of another origin read answers or send JSON. But a page can make its own
-  /// name lead to the node (DNS rebinding). That needs plain HTTP, the node's port, and a name that
-  /// is not the node's. The console's own files are no secret, and ask for the key.
+  /// name lead to the node (DNS rebinding). That needs plain HTTP, and a name that is not the
+  /// node's. The port says nothing, because it may be forwarded. The console's own files are no
+  /// secret, and ask for the key.
   package func refusal(_ endpoint: Endpoint, page authority: String) -> HTTPProblem? {
-    guard !endpoint.path.hasPrefix("/console"),
-      let page = HostPort(authority.lowercased(), defaultPort: 80),
-      addresses.contains(where: { $0.port == page.port }),
-      !addresses.contains(where: { $0.host.lowercased() == page.host }), page.host != "localhost",
-      !page.host.contains(":"), !page.host.allSatisfy({ $0 == "." || $0.isNumber })
-    else { return nil }
+    guard !hostNames.isEmpty, !endpoint.path.hasPrefix("/console") else { return nil }
+    let host: String? = HostPort(authority.lowercased(), defaultPort: 80)?.host
+    if let host,
+      hostNames.contains(where: { $0.lowercased() == host }) || host == "localhost"
+        || host.contains(":") || host.allSatisfy({ $0 == "." || $0.isNumber })
+    {
+      return nil
+    }
     return HTTPProblem(
       403, "origin_unknown",
-      "A web page from \(page.host.prefix(100)) needs an API key. Alternatively use the "
+      "A web page from \((host ?? authority).prefix(100)) needs an API key. Alternatively use the "
         + "node's address, or add this name to http.host_names")
   }
 
@@ -57,7 +60,9 @@ package struct ListenerAccess: Sendable {
   ) -> HTTPProblem? {
     if !servesAdministration, endpoint.changesCluster { return .administrationElsewhere }
     if !servesPayments, endpoint.roles == [.pay] { return .paymentsElsewhere }
-    guard needsCertificate, !hasKey, !endpoint.roles.isEmpty else { return nil }
+    guard needsCertificate, !hasKey, !endpoint.isPublic, !endpoint.isMetrics else {
+      return nil
+    }
     return switch client {
     case .success: nil
     case .failure(let refusal): .certificateRefused(refusal)

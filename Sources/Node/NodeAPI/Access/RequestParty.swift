@@ -14,6 +14,8 @@ package struct RequestParty: Equatable, Sendable {
   var isLocal = false
   /// False if only the administration socket serves changes of the cluster.
   package var mayAdminister = true
+  /// Whether the listener demands credentials, and the endpoint has not checked any.
+  package var isStranger: Bool = false
 
   /// Everybody, with access to all accounts.
   package static let anyone = RequestParty()
@@ -101,14 +103,10 @@ package struct RequestParty: Equatable, Sendable {
     return party.prefixes.map { OperationScope(paying: $0, capturing: []) }
   }
 
-  /// The prefixes of the accounts that begin with `prefix` and that the rules cover: ascending, and
-  /// none begins another.
-  func prefixes(within prefix: [UInt8]) -> [[UInt8]] {
-    guard let prefixes, !covers(prefix) else { return [prefix] }
-    return prefixes.filter { $0.starts(with: prefix) }.sorted { $0.lexicographicallyPrecedes($1) }
-      .reduce(into: []) { kept, next in
-        if kept.last.map({ next.starts(with: $0) }) != true { kept.append(next) }
-      }
+  /// The names in a range that the rules cover, as ranges that ascend and do not overlap.
+  func ranges(within wanted: NameRange = .all) -> [NameRange] {
+    guard let prefixes else { return [wanted] }
+    return NameRange.merged(prefixes.flatMap(AccessRule.ranges).compactMap(wanted.intersection))
   }
 
   /// Whether the party may know only some accounts.
@@ -119,7 +117,7 @@ package struct RequestParty: Equatable, Sendable {
 
   /// Whether the rules cover an account, given by its name's bytes.
   func covers(_ account: borrowing RawSpan) -> Bool {
-    account.withUnsafeBytes { name in prefixes?.contains { name.starts(with: $0) } ?? true }
+    account.withUnsafeBytes { name in prefixes?.contains { AccessRule.covers($0, name) } ?? true }
   }
 
   /// Throws unless the rules cover an account. `field`: the part of the request that names it.
@@ -129,7 +127,7 @@ package struct RequestParty: Equatable, Sendable {
       let allowed = prefixes.map { String(decoding: $0, as: UTF8.self) }.joined(separator: ", ")
       throw HTTPProblem(
         403, "account_not_allowed",
-        "\(principal ?? "") may use only accounts that begin with \(allowed); name one in "
+        "\(principal ?? "") may use only the accounts under \(allowed); name one in "
           + field,
         field: field)
     }

@@ -43,7 +43,7 @@ struct TrialBalanceQuery: Sendable {
     var filters = TransactionQuery()
     let rest: String =
       "\(depth ?? 0) \(currency?.code ?? "")" + (selection.pattern.map { " \($0.text)" } ?? "")
-    filters.account = selection.prefixes.flatMap { $0 + [0] } + rest.utf8
+    filters.account = selection.ranges.flatMap { $0.text.utf8 + [0] } + rest.utf8
     filters.fromNanoseconds = from.start
     filters.toNanoseconds = through?.start
     filterDigest = filters.filterMark
@@ -75,7 +75,10 @@ struct TrialBalanceQuery: Sendable {
     page.ledger = ledger
     page.depth = depth
     page.currency = currency?.code
-    page.prefixes = selection.prefixes.map { String(decoding: $0, as: UTF8.self) }
+    page.prefixes = selection.ranges.filter { !$0.isExact }.map(\.text)
+    page.names = selection.ranges.filter(\.isExact).map {
+      String(decoding: $0.start, as: UTF8.self)
+    }
     page.pattern = selection.pattern?.text
     let undone =
       page.closedBy == nil
@@ -138,8 +141,8 @@ struct TrialBalanceQuery: Sendable {
       cursor.map { last in rows.rows.prefix { $0.key <= last.last }.count } ?? 0
     }
     var isFull = false
-    for prefix in selection.prefixes where !isFull || known == nil {
-      try store.forEachAccount(prefix: prefix, from: known == nil ? [] : first, in: period) {
+    for range in selection.ranges where !isFull || known == nil {
+      try store.forEachAccount(of: range, from: known == nil ? [] : first, in: period) {
         key, stored in
         guard currency ?? key.currency == key.currency, selection.pattern?.matches(key.name) ?? true
         else { return true }

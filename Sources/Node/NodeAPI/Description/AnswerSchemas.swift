@@ -10,9 +10,9 @@ extension APISchema {
   private static let moment = string("RFC 3339").example("2026-12-27T09:18:34.078639Z").meaning(
     .time)
   private static let cursor = string("The cursor of the next page; null at the end").orNull
-  private static let nodeName = string("The node that responds")
-  private static let consistency = word("The consistency of the read", ["linearizable", "local"])
-  private static let pairs = map(string())
+  static let nodeName = string("The node that responds")
+  static let consistency = word("The consistency of the read", ["linearizable", "local"])
+  static let pairs = map(string())
   private static let stepType = word("The type of the posting", StepType.allCases.map(\.name))
   private static let outcome = word(
     "Either 'applied', or the code of the first rule that the operation breaks",
@@ -60,7 +60,8 @@ extension APISchema {
         "The position of the referenced leg, or in a rejected group of the leg that caused "
           + "the rejection"),
       "floor?": string().orNull, "ceiling?": string().orNull, "state?": string(),
-      "expected_version?": integer(), "decimals?": integer(), "entry_count?": integer(),
+      "expected_version?": integer(), "lift?": boolean(), "decimals?": integer(),
+      "entry_count?": integer(),
       "balance_min?": money, "balance_max?": money, "available_min?": money,
       "available_max?": money, "value_date?": day, "force?": boolean(), "through?": day,
       "zone?": string(),
@@ -140,7 +141,8 @@ extension APISchema {
           "Like 'next', but with a hash that detects a restored log; pass it as 'after'"),
         "positions?": array(string("The position after each of the events")),
         "rights?": object(
-          "The prefixes of the accounts whose events and entries the client may read",
+          "The prefixes of the accounts whose events and entries the client may read. One that "
+            + "ends in a line feed is the name of a single account",
           ["events": array(string()), "entries": array(string())]),
         "position_ids_after?": integer(
           "The sequence after which an event's webhook-id contains its position"
@@ -165,6 +167,7 @@ extension APISchema {
       [
         "account": string(), "floor": string("An amount, unlimited, or null").orNull,
         "ceiling": money.orNull, "state": word("", AccountStatus.allCases.map(\.name)),
+        "opened?": boolean("False if the account was created by use and never opened, else absent"),
         "version": integer(), "entry_count": integer(), "metadata": pairs,
         "spending_limit?": named("SpendingLimit").orNull,
         "spending_limits?": array(named("SpendingLimit"), "All limits, the shortest period first"),
@@ -201,7 +204,20 @@ extension APISchema {
       ["principal": string().orNull, "rules": array(string()).orNull, "sandbox?": boolean()])
     return [
       ("BranchPage", object("", ["branches": array(branch), "next_cursor": cursor])),
-      ("Findings", object("", ["findings": array(finding)])), ("Identity", identity),
+      (
+        "Findings",
+        object(
+          "",
+          [
+            "findings": array(finding),
+            "access?": object(
+              "What the doctor needs to know of the permissions",
+              [
+                "has_principals": boolean(),
+                "idle_permissions": array(string("One that covers no account")),
+              ]),
+          ])
+      ), ("Identity", identity),
       ("Statement", statement), ("SpendingLimit", spendingLimit),
       ("Account", account), ("AccountAfterEvent", after), ("AccountAtTime", range),
       ("AccountPage", object("", ["accounts": array(named("Account")), "next_cursor": cursor])),
@@ -233,7 +249,8 @@ extension APISchema {
       "The accounts that the trial balance covers. The prefixes follow from the request "
         + "and the client's permissions",
       [
-        "prefixes": array(string()), "pattern?": string().orNull, "depth": integer().orNull,
+        "prefixes": array(string()), "accounts?": array(string("A single name")),
+        "pattern?": string().orNull, "depth": integer().orNull,
         "currency": string().orNull,
       ])
     let balance = object(
@@ -346,109 +363,6 @@ extension APISchema {
     return [
       ("Stamp", stamp), ("Event", event), ("Payment", payment), ("PaymentPage", page),
       ("Outcome", short), ("Balances", balances),
-    ]
-  }
-
-  private static var nodes: [(String, APISchema)] {
-    let alive = object(
-      "", ["node_id": nodeName, "status": word("", ["ok", "healthy", "degraded"])])
-    let refusal = object("Why payments are refused", ["code": string(), "reason": string()]).orNull
-    let paymentCount = integer("Applied payments outside groups")
-    let movementCount = integer("Applied payments, captures and refunds, also in groups")
-    let health = alive.adding(
-      "A summary of the node's health",
-      [
-        "is_leader": boolean(), "timestamp": number(), "transaction_count": paymentCount,
-        "movement_count": movementCount,
-        "payments_refused": refusal, "reasons?": array(string()), "consistency": consistency,
-      ])
-    let status = alive.adding(
-      "The node's complete state",
-      [
-        "cluster": string(), "sandbox?": boolean(), "payments_refused": refusal,
-        "reasons": array(string()),
-        "is_leader": boolean(), "role": word("", ["leader", "follower", "candidate"]),
-        "leader": string().orNull, "term": integer(), "commit_index": integer(),
-        "applied_index": integer(), "last_sequence": integer(), "transaction_count": paymentCount,
-        "movement_count": movementCount,
-        "ledger_digest": string(),
-        "ledger_time": object("The log's hybrid time, as its era and its wall time in nanoseconds"),
-        "uptime": number("Seconds"),
-        "time_offset": number("Seconds"), "clock": object(StatusDescriptions.clock),
-        "peer_health": object(StatusDescriptions.peers),
-        "replication_status": object("By peer, like peer_health"),
-        "pending_payments": integer("Payments that wait on this node for their outcome"),
-        "peer_tls": string(), "members_index": integer(),
-        "feature_level": integer(), "members": array(named("Node")), "policy": pairs,
-        "raft_faults": map(integer(), StatusDescriptions.raftFaults),
-        "stamps_refused": array(object(StatusDescriptions.refusedTimestamps)),
-        "scrub": object(StatusDescriptions.scrub), "disk": object(StatusDescriptions.disk),
-        "checkpoint": object("The newest signed checkpoint").orNull,
-        "keys": map(pairs, "The public keys of each node"),
-        "consistency": consistency,
-      ])
-    let metrics = object(
-      "",
-      [
-        "node_id": nodeName, "timestamp": number(), "uptime_seconds": number(),
-        "counters": object("By name"), "gauges": object("By name"), "histograms": object("By name"),
-      ])
-    let segment = object("", ["name": string(), "bytes": integer(), "sealed": boolean()])
-    return [
-      ("Alive", alive), ("Health", health), ("Status", status), ("Metrics", metrics),
-      ("Segments", object("", ["segments": array(segment)])),
-    ]
-  }
-
-  private static var cluster: [(String, APISchema)] {
-    let text = string().orNull
-    let count = integer().orNull
-    let leader = object(
-      "",
-      [
-        "node_id": nodeName, "leader": text, "leader_id": count, "term": integer(),
-        "consistency": consistency,
-      ])
-    let node = object(
-      "A member of the cluster",
-      [
-        "id": integer(), "name": string(), "role": word("", ["voter", "learner", "outgoing"]),
-        "peer": text, "client": text.described("The address at which clients reach the member"),
-        "public_key": text,
-        "evidence_key": text, "health": string(), "match_index": count, "lag_batches": count,
-        "feature_level": count,
-      ])
-    let members = leader.adding(
-      "",
-      [
-        "ledger?": text.described("Identifies the ledger; a client may send it as Syncpay-Ledger"),
-        "cluster": string(), "public_key": text, "index": integer(), "changing": boolean(),
-        "feature_level": integer(), "members": array(named("Node")),
-      ])
-    let rule = object("", ["key": string(), "value": text, "set": boolean(), "values": string()])
-    let rules = object(
-      "",
-      [
-        "node_id": nodeName, "applied_index": integer(), "policy": array(rule),
-        "consistency": consistency,
-      ])
-    let access = object(
-      "",
-      [
-        "node_id": nodeName,
-        "principals": array(object("", ["principal": string(), "rules": array(string())])),
-        "keys": array(object("", ["id": string(), "principal": string(), "expires": text])),
-      ])
-    let done = object(
-      "A change that is committed and applied",
-      [
-        "status": word("", ["done"]), "index": integer(), "node_id": nodeName,
-        "feature_level?": integer(),
-      ])
-    return [
-      ("Leader", leader), ("Node", node), ("Members", members), ("Rules", rules),
-      ("Access", access),
-      ("Done", done),
     ]
   }
 

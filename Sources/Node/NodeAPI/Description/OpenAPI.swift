@@ -20,9 +20,9 @@ extension Endpoint {
 /// The description of the API in OpenAPI 3.1, made from ``EndpointTable``.
 enum OpenAPI {
   static let introduction =
-    "A payment ledger. Any node accepts any request. Choose a transaction_id for each "
-    + "operation, and after a 503 or a lost response retry at the next node: requests are "
-    + "idempotent. Roles apply if http.authentication is set; one of those listed is enough."
+    "A payment ledger. Any node accepts any request. An operation that moves or reserves money "
+    + "needs a transaction_id. After a 503 or a lost response, retry at the next node: requests "
+    + "are idempotent. Roles apply if the node authenticates; one of those listed is enough."
 
   static let schemas = (APISchema.requests + APISchema.answers).sorted { $0.0 < $1.0 }
 
@@ -80,7 +80,7 @@ enum OpenAPI {
       members =
         members + [
           "description": "Roles: \(endpoint.rolesText)", "x-roles": endpoint.roles.map(\.name),
-          // Without http.authentication no credentials are needed.
+          // A node that is open needs no credentials.
           "security": [["bearer": [String]()], [:]] as [JSONMembers],
         ]
     }

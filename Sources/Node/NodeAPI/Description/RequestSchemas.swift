@@ -44,8 +44,8 @@ extension APISchema {
       || type.kind == .defineCurrency || type.kind == .annotate
   }
 
-  /// Returns a field of an operation. Null counts as absent, except where the text says what it
-  /// means.
+  /// Returns a field of an operation. Null counts as absent, except for an amount, a currency and
+  /// where the text says what it means.
   private static func field(_ name: String, of type: any OperationContent.Type, _ place: Place)
     -> Field?
   {
@@ -76,6 +76,7 @@ extension APISchema {
         anyOf([limit, number()], "A limit that this sum of the account must satisfy")
       case "state":
         choice("Whether the account may send and receive", AccountStatus.allCases.map(\.name))
+      case "lift": boolean("Let freezing or blocking weaken a stricter state")
       case "expected_version":
         integer("Reject the operation if the account has another version").with("minimum", 0).with(
           "maximum", UInt64.max)
@@ -108,7 +109,11 @@ extension APISchema {
       default: nil
       }
     let isRequired: Bool = isRequired(name, in: type)
-    return schema.map { isRequired ? Field(name, $0) : Field(name + "?", $0.orNull) }
+    return schema.map {
+      isRequired
+        ? Field(name, $0)
+        : Field(name + "?", ["amount", "currency"].contains(name) ? $0 : $0.orNull)
+    }
   }
 
   /// Returns the schema of an operation's field `amount`.
@@ -301,9 +306,7 @@ extension APISchema {
         .anyOf(
           [string().with("pattern", "^([0-9]{1,19}|end)$"), position],
           "Start after this position or sequence; 0 by default, and 'end' for new events only")
-      case "id":
-        choice(
-          "What a stream uses as its event ids; sequence by default", ["sequence", "position"])
+      case "id": choice("The ids of server-sent events, which are always positions", ["position"])
       case "type":
         string("A comma-separated list of the types to include")
           .with("pattern", "^\(types)(,\(types))*$").example("payment,refund")
@@ -333,7 +336,7 @@ extension APISchema {
     case "dates":
       choice(
         "With 'value', entries are selected by booking date, and 'from' and 'to' are "
-          + "days; the default is 'time'", ["time", "value"])
+          + "days. That is the default if both are days", ["time", "value"])
     case "from": time.described("From this corrected time on: " + time.text)
     case "to": time.described("Before this corrected time: " + time.text)
     case "at": time.described("The range of the balance at this time: " + time.text)

@@ -162,7 +162,7 @@ package final class EventStream: Sendable, Hashable {
   private let consistency: ReadConsistency
   private let state: Mutex<(position: FeedPosition, isAtEnd: Bool, due: ContinuousClock.Instant)>
   /// The permissions with which the last piece was read.
-  private let rights: Mutex<[[[UInt8]]]>
+  private let rights: Mutex<[[NameRange]]>
 
   fileprivate init(
     _ reader: FeedReader, _ consistency: ReadConsistency, after page: FeedPage
@@ -181,7 +181,7 @@ package final class EventStream: Sendable, Hashable {
     let present = page.request.rights
     let isCovered = zip(rights.withLock { exchange(&$0, with: present) }, present).allSatisfy {
       earlier, present in
-      earlier.allSatisfy { prefix in present.contains(where: prefix.starts) }
+      earlier.allSatisfy { range in present.contains { $0.includes(range) } }
     }
     guard isCovered else {
       throw HTTPProblem(
@@ -209,13 +209,13 @@ package final class EventStream: Sendable, Hashable {
 extension FeedPage.Request {
   fileprivate init(_ query: QueryText, for party: RequestParty, isStream: Bool) throws(HTTPProblem)
   {
+    _ = try query.choice("id", ["position"])
     let listsSteps = try query.choice("entries", ["true", "false"]) == "false"
     self.init(
       filter: try FeedFilter(query, for: party),
       balances: listsSteps ? nil : party.with(.readBalances), viewer: party.viewer,
       listsSteps: listsSteps,
-      limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream,
-      hasMarkedIDs: try query.choice("id", ["sequence", "position"]) == "position")
+      limit: try query.limit(default: Self.limitDefault, max: Self.limitMax), isStream: isStream)
   }
 }
 

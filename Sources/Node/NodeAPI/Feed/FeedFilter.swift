@@ -7,10 +7,10 @@ struct FeedFilter: Sendable {
   /// The values of the parameter `type`.
   static let typeNames = EventKind.operationTypes.map { $0.name } + [StepType.expiry.name]
 
-  /// The prefixes of the accounts that the reader has asked for and may see, in ascending order.
-  let scope: [[UInt8]]
-  /// An event must concern an account with one of these prefixes, or nil for all events.
-  private let prefixes: [[UInt8]]?
+  /// The accounts that the reader has asked for and may see, in ascending order.
+  let scope: [NameRange]
+  /// An event must concern an account in one of these ranges, or nil for all events.
+  private let ranges: [NameRange]?
   /// The principal whose captures, voids and refunds match even without an account. Such an
   /// operation has no account if it refers to an unknown id.
   private let principal: String?
@@ -20,10 +20,10 @@ struct FeedFilter: Sendable {
   /// Creates the filter of a request's parameters `prefix` and `type`.
   init(_ query: QueryText, for party: RequestParty) throws(HTTPProblem) {
     let prefix = query["prefix"] ?? []
-    scope = party.prefixes(within: prefix)
+    scope = party.ranges(within: NameRange(prefix: prefix))
     // Otherwise the reader's position would move past all the events that it has asked for.
     if scope.isEmpty { try party.require(prefix, field: "prefix") }
-    prefixes = scope == [[]] ? nil : scope
+    ranges = scope == [.all] ? nil : scope
     principal = prefix.isEmpty ? party.principal : nil
     types = query["type"]?.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
       .map { String(decoding: $0, as: UTF8.self) }
@@ -34,8 +34,8 @@ struct FeedFilter: Sendable {
 
   func passes(_ event: DecidedOperation) -> Bool {
     guard types?.contains(event.typeName) ?? true else { return false }
-    guard let prefixes else { return true }
-    return event.concerns { account, _ in prefixes.contains { account.name.starts(with: $0) } }
+    guard let ranges else { return true }
+    return event.concerns { account, _ in ranges.contains { $0.contains(account.name) } }
       || (event.entries.isEmpty || event.operation.isGroup) && event.refersToOther(for: principal)
   }
 }

@@ -22,19 +22,10 @@ struct FeedPage: Sendable {
     let limit: Int
     /// Whether the reader reads server-sent events.
     let isStream: Bool
-    /// Whether the ids of server-sent events are positions with a mark, rather than plain sequence
-    /// numbers.
-    let hasMarkedIDs: Bool
 
-    /// The accounts whose events the reader gets, and those of them whose entries it gets, as
-    /// prefixes.
-    var rights: [[[UInt8]]] {
-      [filter.scope, filter.scope.flatMap { balances?.prefixes(within: $0) ?? [] }]
-    }
-
-    /// Returns the id of a server-sent event.
-    func id(_ position: EventPosition) -> String {
-      hasMarkedIDs ? position.description : String(position.sequence.rawValue)
+    /// The accounts whose events the reader gets, and those of them whose entries it gets.
+    var rights: [[NameRange]] {
+      [filter.scope, filter.scope.flatMap { balances?.ranges(within: $0) ?? [] }]
     }
   }
 
@@ -99,7 +90,7 @@ struct FeedPage: Sendable {
             try await feed.node.readFiles(for: .longRead) { _ in
               var json = JSONWriter(capacity: (request.listsSteps ? 640 : 1600) * decided.count)
               for (one, position) in zip(decided, marked) {
-                if request.isStream { json.prefix("id: \(request.id(position))\ndata: ") }
+                if request.isStream { json.prefix("id: \(position.description)\ndata: ") }
                 Self.write(one, request, text, to: &json)
               }
               return json.bytes
@@ -160,7 +151,7 @@ struct FeedPage: Sendable {
       json.member("events", list: parts) { $0.verbatim($1) }
       json.member("position", position.marked.description)
       json.member("positions", list: positions) { $0.string($1.description) }
-      let rights = request.rights.map { $0.map { String(decoding: $0, as: UTF8.self) } }
+      let rights = request.rights.map { $0.map(\.text) }
       json.key("rights")
       json.value(["events": rights[0], "entries": rights[1]] as JSONMembers)
       json.key("position_ids_after")
@@ -176,7 +167,7 @@ struct FeedPage: Sendable {
   func piece(isProgressDue: Bool = false) -> [UInt8] {
     var json = JSONWriter(capacity: 0)
     if count == 0 || isProgressDue {
-      json.prefix("id: \(request.id(position.marked))\nevent: progress\ndata: ")
+      json.prefix("id: \(position.marked.description)\nevent: progress\ndata: ")
       json.value(
         [
           "next": position.next.rawValue, "watermark": watermark,

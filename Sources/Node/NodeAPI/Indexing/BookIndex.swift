@@ -122,8 +122,12 @@ package final class BookIndex: Sendable {
       return exchange(&progress.failure, with: failure) != failure
     }
     if isDamage {
-      logger.warning(
-        "the index is corrupted, or belongs to another history or other settings; it is rebuilt")
+      if (error as? StoreDamage)?.isOfOtherVersion == true {
+        logger.notice("the index is of another release; it is rebuilt")
+      } else {
+        logger.warning(
+          "the index is corrupted, or belongs to another history or other settings; it is rebuilt")
+      }
       totals.withLock { $0 = [] }
     } else if isNew {
       logger.error("indexing has stalled", metadata: ["reason": "\(reason)"])

@@ -28,8 +28,7 @@ extension HTTPProblem {
   static func notApplied(_ code: OutcomeCode) -> HTTPProblem {
     HTTPProblem(
       409, "not_applied",
-      "The payment is in the log but was rejected (\(code.name)). From feature level 5 on,"
-        + " GET /v1/receipts/ID proves that")
+      "The payment is in the log but was rejected (\(code.name)). GET /v1/receipts/ID proves that")
   }
 
   static func beyondCheckpoint(_ size: UInt64) -> HTTPProblem {

@@ -16,22 +16,16 @@ extension HTTPProblem {
     case .noLeader: self.retryAfterSeconds = retryAfterSeconds
     case .notReady, .changing, .behind: self.retryAfterSeconds = 1
     case .malformed, .noVoters, .notLearner, .wouldStop, .unchanged, .unknownMember, .numberTaken,
-      .transferFailed, .valueInvalid, .inDoubt, .logNotAhead, .membersTooOld, .accessInvalid,
-      .otherMember:
+      .transferFailed, .valueInvalid, .inDoubt, .logNotAhead, .accessInvalid, .otherMember:
       break
     }
   }
 
   /// The answer to a request that a member's feature level blocks. `name`: that member's. It has no
   /// `Retry-After`, because an operator must act first.
-  init(_ shortfall: LevelShortfall, name: String, for action: OperatorAction) {
+  init(_ shortfall: LevelShortfall, name: String) {
     let sentence = "Nothing was changed: \(shortfall.reason(name: name))"
-    // Clients of the route for access know this refusal by its own status and code.
-    if action == .access, shortfall.needed == FeatureLevel.access {
-      self.init(Self.status(.membersTooOld), OperatorRefusal.membersTooOld.name, sentence)
-    } else {
-      self.init(503, PaymentObstacle.notUpgraded(shortfall).name, sentence)
-    }
+    self.init(503, PaymentObstacle.notUpgraded(shortfall).name, sentence)
   }
 
   private static func status(_ refusal: OperatorRefusal) -> Int {
@@ -40,7 +34,7 @@ extension HTTPProblem {
     case .unknownMember: 404
     case .otherMember: 421
     case .changing, .noVoters, .notLearner, .behind, .wouldStop, .unchanged, .numberTaken,
-      .logNotAhead, .membersTooOld, .accessInvalid:
+      .logNotAhead, .accessInvalid:
       409
     case .noLeader, .notReady, .transferFailed, .inDoubt: 503
     }

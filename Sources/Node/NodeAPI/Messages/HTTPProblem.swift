@@ -35,6 +35,8 @@ package struct HTTPProblem: Error, Hashable {
   var isDuplicate = false
   /// The client's id of an operation that only a limit of this node refuses. It is not sent.
   var idOverLimit: TransactionID?
+  /// The names whose currencies decide whether the request is valid. They are not sent.
+  var doubtfulNames: [[UInt8]] = []
   private var ignoredFields: [String] = []
 
   /// The value of the field `source`, by which clients tell a node's error from a gateway's. A

@@ -6,7 +6,18 @@ package struct IdempotencyKey: Sendable {
   /// The values of all such fields of a request.
   package var values: [String] = []
 
+  /// The name of another header that was probably meant to be this one.
+  private(set) var nearMiss: String?
+
   package init() {}
+
+  /// Takes the name of a header that the node does not read.
+  package mutating func note(unknownHeader name: String) {
+    guard (10...100).contains(name.utf8.count),
+      name.utf8.lazy.map({ $0 | 0x20 }).contains("idempot".utf8)
+    else { return }
+    nearMiss = name
+  }
 
   /// Returns the id of a request's payment, or nil without the header. `position` is its place in a
   /// list, from 1.
@@ -27,4 +38,12 @@ package struct IdempotencyKey: Sendable {
     }
     return id
   }
+}
+
+extension HTTPProblem {
+  /// The refusal of a request without an id whose retry would move money again.
+  static let transactionIDMissing = HTTPProblem(
+    400, "transaction_id_missing",
+    "A request that moves or reserves money needs an id, so that a retry is not applied again; "
+      + "send transaction_id, or the header Idempotency-Key", field: "transaction_id")
 }

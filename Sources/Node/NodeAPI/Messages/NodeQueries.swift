@@ -24,7 +24,7 @@ package struct TransactionQuery: Hashable, Sendable {
   /// Whether the payment with the highest sequence comes first.
   package var newestFirst = false
   /// Required consistency.
-  package var consistency = ReadConsistency.local
+  package var consistency = ReadConsistency.linearizable
 }
 
 /// A page of payments.

@@ -94,6 +94,12 @@ package struct OperatorBody {
           throw Self.invalid(
             "rules", "must be a list of \(names.joined(separator: ", ")); not \(text.prefix(64))")
         }
+        guard !rule.prefix.contains(UInt8(ascii: "*")) else {
+          throw Self.invalid(
+            "rules",
+            "must have no * in a prefix, which is not a pattern: pay=shop covers shop and every "
+              + "account below shop/")
+        }
         rules.insert(rule)
       }
       guard rules.count <= AccessAction.ruleCountMax else {

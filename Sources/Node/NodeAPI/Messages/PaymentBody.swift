@@ -61,13 +61,16 @@ package enum PaymentBody {
 }
 
 extension RequestParty {
-  /// Validates a payment of this party, and checks its rights.
+  /// Validates a payment of this party, and checks its rights. `unread` refuses it unless it is a
+  /// retry of what a node of the last release has logged.
   func draft(
-    _ request: PaymentRequest, rules: PaymentRules, makeID: () -> TransactionID
+    _ request: PaymentRequest, unread: HTTPProblem?, rules: PaymentRules,
+    makeID: () -> TransactionID
   ) throws(HTTPProblem) -> PaymentDraft {
     var draft: PaymentDraft = try rules.admittingRetries {
       request.transactionID == nil ? nil : $0.id
     } _: { rules throws(HTTPProblem) in
+      if let unread, !rules.isUnlimited { throw unread }
       let draft = try PaymentBody.draft(request, rules: rules, makeID: makeID)
       try require(draft.sender, field: "sender")
       return draft
@@ -93,6 +96,8 @@ struct PaymentBodyReader {
   private var scanner: JSONScanner
   /// The fields read so far: strings, and the amount may be a number.
   private var amount, sender, receiver, currency, transactionID, reference: JSONValue?
+  /// Whether the body says, needlessly but rightly, that its `type` is `payment`.
+  private(set) var statesType = false
   /// The field whose value is being read, for the error's `field`.
   private var field: PaymentField?
   /// Known fields that were read, one bit each.
@@ -176,6 +181,7 @@ struct PaymentBodyReader {
           case .number, .object, .array, .boolean: "given"
           }
         guard !PaymentField.changesEffect(name, text) else { throw .notPlain(name) }
+        if name == "type", text == "payment" { statesType = true }
         ignored.append(name)
         continue
       }

@@ -20,8 +20,6 @@ struct PaymentList {
   private(set) var ids: [TransactionID?] = []
   /// The other payments, by their position in the request.
   private(set) var refusals: [Int: Refusal] = [:]
-  /// The keys that were not read, by the position of their payment.
-  private var ignored: [Int: [String]] = [:]
 
   private let party: RequestParty
   private let key: IdempotencyKey
@@ -59,14 +57,16 @@ struct PaymentList {
       {
         return ids.append(id)
       }
-      let others = try reader.adoptOthers(payment)
+      let others: [String] = try reader.adoptOthers(payment)
+      let unread: String? = others.first { $0 != "type" || !reader.statesType }
       var request = reader.request(payment)
-      if !others.isEmpty { ignored[ids.count] = others }
       if request.transactionID == nil {
         request.transactionID = try key.id(position: ids.count + 1)
       }
       id = request.transactionID
-      let draft = try party.draft(request, rules: rules, makeID: makeID)
+      let draft = try party.draft(
+        request, unread: unread.map { .unread($0) }, rules: rules, makeID: makeID)
+      guard id != nil else { throw .transactionIDMissing }
       valid.submissions.append(draft)
       ids.append(draft.id)
     } catch {
@@ -96,7 +96,6 @@ extension PaymentList {
       } else if let refusal = refusals[position] {
         refusal.problem.writeItem(id: refusal.id, to: &json)
       }
-      json.ignoredFields(ignored[position] ?? [])
       json.endObject()
       if isLines { json.endLine() }
     }

@@ -11,13 +11,18 @@ import SegmentLog
 /// JSON answers about the state of the node and its peers.
 extension AnswerText {
   /// Answer to `GET /health`.
-  func health(_ status: NodeStatus, _ consistency: ReadConsistency) -> JSONMembers {
-    [
+  func health(_ status: NodeStatus, _ consistency: ReadConsistency, hasCounts: Bool) -> JSONMembers
+  {
+    let counts: JSONMembers = [
+      "transaction_count": status.transactionCount, "movement_count": status.movementCount,
+    ]
+    let state: JSONMembers = [
       "node_id": identity.name, "status": status.health.rawValue, "is_leader": status.isLeader,
       "timestamp": ExactNumber(secondsOf: status.clock.correctedNanoseconds, decimals: 6),
-      "transaction_count": status.transactionCount, "movement_count": status.movementCount,
-      "payments_refused": status.unavailability,
-    ] + (status.reasons.isEmpty ? [:] : ["reasons": status.reasons]) + members(consistency)
+    ]
+    let refusal: JSONMembers = ["payments_refused": status.unavailability]
+    return state + (hasCounts ? counts : [:]) + refusal
+      + (status.reasons.isEmpty ? [:] : ["reasons": status.reasons]) + members(consistency)
   }
 
   /// Answer to `GET /ping` and `/livez`, and to `/readyz` while the node accepts payments.

@@ -124,13 +124,13 @@ extension Endpoint {
     let selection = try AccountSelection(request)
     try await node.confirm(request.query)
     return try await node.page { () async throws(HTTPProblem) in
-      if selection.prefixes != [[]] {
+      if selection.ranges != [.all] {
         do throws(ReadProblem) { try await node.accounts.arrangeAccounts() } catch {
           throw HTTPProblem(error)
         }
       }
       let totals = try await node.withLedger(isLong: true) {
-        $0.totals(prefixes: selection.prefixes, pattern: selection.pattern)
+        $0.totals(in: selection.ranges, pattern: selection.pattern)
       }
       return {
         JSONWriter.object(capacity: 256) { json in
@@ -146,7 +146,7 @@ extension Endpoint {
     let query = request.query
     let prefix = request.query["prefix"] ?? []
     let limit = try query.limit(default: 100, max: 1000)
-    let allowed = request.party.prefixes(within: prefix)
+    let allowed = request.party.ranges(within: NameRange(prefix: prefix))
     let cursor = query["cursor"].flatMap(CursorText.account)
     guard cursor != nil || query["cursor"] == nil else { throw .badCursor }
     try await node.confirm(query)
@@ -217,6 +217,7 @@ extension JSONWriter {
     member(floor: state.terms.floor, key.currency, as: .text)
     member(ceiling: state.terms.ceiling, key.currency, as: .text)
     member("state", state.terms.status.name)
+    if state.terms.isUnopened { member("opened", false) }
     member("version", state.terms.version)
     member("entry_count", state.sums.entryCount)
     metadata.write(to: &self)

@@ -180,6 +180,7 @@ extension NodeResources {
   var rules: PaymentRules {
     var rules = identity.rules
     rules.definedCurrencies = currencies.withLock { $0 }
+    rules.featureLevel = status.publishedPolicy()[.featureLevel]
     rules.valueDateMax = Day(at: wallNanoseconds(), offset: 366 * 86_400)
     return rules
   }

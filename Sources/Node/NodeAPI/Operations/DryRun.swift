@@ -89,7 +89,7 @@ extension NodeResources {
   func requireRecordable(_ operations: [ClientOperation]) async throws(HTTPProblem) {
     guard let needed = operations.map(\.featureLevel).max() else { return }
     func obstacle(_ now: NodeStatus) -> Unavailability? {
-      guard now.unavailability == nil, needed > now.policy[.featureLevel],
+      guard now.unavailability == nil, needed > max(now.policy[.featureLevel], FeatureLevel.base),
         let member = now.members.first(where: { $0.featureLevel ?? 0 < needed })
       else { return now.unavailability }
       return status.explain(

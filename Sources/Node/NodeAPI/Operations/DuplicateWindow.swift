@@ -81,12 +81,7 @@ extension NodeResources {
       guard error.status == 400, !error.isUnknownCurrency else { throw error }
       return nil
     }
-    guard let (payment, given) = parsed else { return nil }
-    var raised: EventSequence?
-    if !given.isEmpty {
-      raised = try await withLedger { $0.cluster.raisedToLevel8 }
-    }
-    let ignored: [UInt8] = raised == nil ? [] : given
+    guard let (payment, ignored) = parsed else { return nil }
     let now = status.status().clock.correctedNanoseconds
     let number = now / window.nanoseconds
     // The clock of the node that took the first payment may be in the next window already.
@@ -97,13 +92,8 @@ extension NodeResources {
     where (try? await ledger.lookup(id, .local, withRows: false))?.isPending == true {
       return DerivedID(id: id, window: window)
     }
-    // A payment from before the level was raised has an id without the ignored contents.
-    let earlier: [TransactionID] =
-      ignored.isEmpty ? [] : (number - 1...number + 1).map { window.id(of: payment, inWindow: $0) }
-    let ids: [TransactionID] = neighbours + earlier
-    let known = try await prechecks(ids.map { ($0, payment.fingerprint) })
-    for case (let id, .known(let sequence, _)) in zip(ids, known)
-    where neighbours.contains(id) || sequence < raised ?? .zero {
+    let known = try await prechecks(neighbours.map { ($0, payment.fingerprint) })
+    for case (let id, .known(let sequence, _)) in zip(neighbours, known) {
       let first = try await readFiles(for: .shortRequest) { try $0.operation(at: sequence).time }
       if first >= now - window.nanoseconds { return DerivedID(id: id, window: window) }
     }

@@ -67,7 +67,7 @@ extension NodeResources {
     -> [UInt8]?
   {
     do { try await accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
-    let allowed = party.prefixes(within: [])
+    let allowed = party.ranges()
     return try await withLedger(isLong: true) { $0.nearestName(to: name, within: allowed) }
   }
 

@@ -85,7 +85,8 @@ extension Endpoint {
   private static func list(
     of request: EndpointRequest, rules known: PaymentRules, countMax: Int, _ node: NodeResources
   ) throws(HTTPProblem) -> OperationList {
-    try request.read { body throws(HTTPProblem) in
+    let isDry: Bool = try request.query.isDryRun
+    return try request.read { body throws(HTTPProblem) in
       var rules = known
       var list = OperationList([], [])
       let ranges = try JSONList.elements(
@@ -95,15 +96,18 @@ extension Endpoint {
         let element = body.extracting(range)
         do throws(HTTPProblem) {
           let id = try request.idempotencyKey.id(position: place + 1)
-          let operation = try request.party.operation(
+          let parsed: ParsedOperation = try request.party.operation(
             element, rules: rules, makeID: node.makeTransactionID
           ) { fields throws(OperationError) in
             guard let id, try fields.text("transaction_id") == nil else { return }
             try fields.add("transaction_id", id, from: "the header Idempotency-Key")
-          }.operation
+          }
+          guard isDry || !parsed.lacksID else { throw .transactionIDMissing }
+          let operation: ClientOperation = parsed.operation
           // Later elements may use the new currency. If the ledger already has it with other
           // decimals, it rejects them.
           if let new = operation.content.definedCurrency { rules.definedCurrencies.insert(new) }
+          rules.noteOpenings(of: operation.content)
           list.operations.append(operation)
         } catch {
           list.refused.append(
@@ -128,7 +132,13 @@ extension QueryText {
 }
 
 /// An operation, and whether its request has given the id.
-typealias ParsedOperation = (operation: ClientOperation, hasOwnID: Bool)
+struct ParsedOperation {
+  let operation: ClientOperation
+  let hasOwnID: Bool
+
+  /// Whether a retry of the request would move or reserve money again.
+  var lacksID: Bool { !hasOwnID && operation.movesMoney }
+}
 
 extension RequestParty {
   /// Parses an operation of this party, and checks its permissions. `complete` adds the fields that
@@ -141,6 +151,7 @@ extension RequestParty {
       parsed.hasOwnID ? parsed.operation.id : nil
     } _: { rules throws(HTTPProblem) in
       let operation: ClientOperation
+      let doubtful: [[UInt8]]
       var hasOwnID = true
       do throws(OperationError) {
         var fields = try OperationFields(json: body)
@@ -149,10 +160,13 @@ extension RequestParty {
           hasOwnID = false
           return makeID()
         }
+        doubtful = rules.doubtfulNames(in: operation, fields)
       } catch {
         throw HTTPProblem(error)
       }
-      return (try authorized(operation), hasOwnID)
+      let parsed = ParsedOperation(operation: try authorized(operation), hasOwnID: hasOwnID)
+      guard doubtful.isEmpty else { throw .currencyMissing(doubtful) }
+      return parsed
     }
   }
 
@@ -176,6 +190,16 @@ extension RequestParty {
 }
 
 extension HTTPProblem {
+  /// The refusal of a change without a currency. It is final only once the names were looked up.
+  fileprivate static func currencyMissing(_ names: [[UInt8]]) -> HTTPProblem {
+    var problem = HTTPProblem(
+      400, "currency_missing",
+      "The name \(ReportText.safe(names[0])) has several currencies; specify the currency of the "
+        + "account that you mean", field: "currency")
+    problem.doubtfulNames = names
+    return problem
+  }
+
   static func operationInDoubt(_ id: TransactionID) -> HTTPProblem {
     HTTPProblem(
       503, "outcome_unknown",

@@ -31,12 +31,15 @@ struct OpenChecks {
   var hasUnknownCurrency = false
   /// The operations with these ids may have been logged under other limits.
   var idsOverLimit: [TransactionID] = []
+  /// These names may have only one currency, so that a change needs none.
+  var doubtfulNames: [[UInt8]] = []
 }
 
 extension OpenChecks {
   init(_ problems: [HTTPProblem]) {
     hasUnknownCurrency = problems.contains(where: \.isUnknownCurrency)
     idsOverLimit = problems.compactMap(\.idOverLimit)
+    doubtfulNames = problems.flatMap(\.doubtfulNames)
   }
 }
 
@@ -58,6 +61,13 @@ extension NodeResources {
     var parsed = attempt(rules)
     if parsed.open.hasUnknownCurrency {
       rules.definedCurrencies = try await readCurrencies(.linearizable)
+      parsed = attempt(rules)
+    }
+    if case let names = Set(parsed.open.doubtfulNames), !names.isEmpty {
+      try await confirm(.linearizable)
+      rules.namesOfOneCurrency = try await withLedger(isLong: names.count > 1) { ledger in
+        names.filter { ledger.currencies(of: $0).count < 2 }
+      }
       parsed = attempt(rules)
     }
     guard !parsed.open.idsOverLimit.isEmpty else { return try parsed.result.get() }

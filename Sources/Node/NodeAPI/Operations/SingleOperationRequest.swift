@@ -36,7 +36,7 @@ struct SingleOperationRequest {
   func short() throws(HTTPProblem) -> ShortRequest? {
     guard !isDry else { return nil }
     let parsed: ParsedOperation = try parse(node.rules)
-    guard !isPayment || parsed.hasOwnID || !node.derivesIDs else { return nil }
+    guard !parsed.lacksID else { return nil }
     let party: RequestParty = request.party
     return node.shortWrite(parsed.operation, wantsEntries: true, for: party) { run, outcomes in
       Self.response(outcomes[0], for: party, run.node)
@@ -59,6 +59,7 @@ struct SingleOperationRequest {
     let parsed: ParsedOperation = try await node.parsing { rules throws(HTTPProblem) in
       try complete.parse(rules)
     }
+    guard isDry || !parsed.lacksID else { throw .transactionIDMissing }
     let operation: ClientOperation = parsed.operation
     let run: OperationRun = try await node.operate([operation], isDry: isDry, for: request.party)
     return try await node.offLoop(if: run.isLong) { () async throws(HTTPProblem) in

@@ -26,12 +26,7 @@ extension Endpoint {
     else {
       throw .parameter("from", "Specify the parameters from and to, with to later than from")
     }
-    var days: Range<Day>?
-    if try request.query.choice("dates", ["time", "value"]) == "value",
-      let first = try request.query.day("from"), let end = try request.query.day("to")
-    {
-      days = first..<end
-    }
+    let days: Range<Day>? = try days(in: request.query)
     let key = try await node.account(named: request).key
     let (count, read) = try await plan(of: key, from..<to, days, node)
     var answer = try await node.page(entryCount: min(count, statementCountMax)) {
@@ -50,6 +45,20 @@ extension Endpoint {
     }
     if form.format != .json { answer.contentType = form.type + "; charset=utf-8" }
     return answer
+  }
+
+  /// Returns the days of a statement by dates, or nil for one by timestamps.
+  private static func days(in query: QueryText) throws(HTTPProblem) -> Range<Day>? {
+    let ends: [String?] = ["from", "to"].map { query[$0].flatMap(Day.usualText) }
+    let dates: String? = try query.choice("dates", ["time", "value"])
+    guard dates ?? (ends.contains(nil) ? "time" : "value") == "value" else { return nil }
+    let days: [Day?] = ends.map { $0.flatMap { Day(text: $0.utf8) } }
+    guard let first = days[0], let end = days[1], first < end else {
+      throw .parameter(
+        days[0] == nil ? "from" : "to",
+        "A statement by dates needs days such as 2026-11-30, from \(Day.first) to \(Day.last)")
+    }
+    return first..<end
   }
 
   /// Finds how many entries a statement must read, so that their memory can be reserved first.

@@ -70,7 +70,7 @@ extension Endpoint {
       case .refused(let refusal):
         throw HTTPProblem(refusal, retryAfterSeconds: node.administration.retryAfterSeconds)
       case .notUpgraded(let shortfall):
-        throw HTTPProblem(shortfall, name: node.identity.name(of: shortfall.member), for: action)
+        throw HTTPProblem(shortfall, name: node.identity.name(of: shortfall.member))
       }
     }
   }

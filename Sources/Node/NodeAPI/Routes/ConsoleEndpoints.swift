@@ -21,7 +21,11 @@ extension Endpoint {
     Endpoint(
       "GET", "/v1/findings", for: [.operate], "lists what syncpay doctor would find at this node"
     ) { _, node async throws(HTTPProblem) in
-      HTTPAnswer(200, ["findings": await node.findings().map(\.json)])
+      let hasPrincipals: Bool = !node.status.access().table.isEmpty
+      let idle: [String] = (try? await node.idlePermissions()) ?? []
+      let findings: [Finding] = await node.findings(hasPrincipals: hasPrincipals, idle: idle)
+      let access: JSONMembers = ["has_principals": hasPrincipals, "idle_permissions": idle]
+      return HTTPAnswer(200, ["findings": findings.map(\.json), "access": access])
     },
     Endpoint("GET", "/console", for: [], "shows the console") { _, node async throws(HTTPProblem) in
       try node.page("index.html")
@@ -44,7 +48,7 @@ extension NodeResources {
     return answer
   }
 
-  fileprivate func findings() async -> [Finding] {
+  fileprivate func findings(hasPrincipals: Bool, idle: [String]) async -> [Finding] {
     let status = status.status()
     var own = ExaminedNode(
       identity.name,
@@ -54,8 +58,11 @@ extension NodeResources {
     own.now = Double(status.clock.correctedNanoseconds - (sandbox?.offsetNanoseconds ?? 0)) / 1e9
     own.clock = (status.clock.status.name, status.clock.reference.name)
     own.exposure = identity.exposure
-    own.lenientRules = PolicyKey.strict.filter { status.policy[$0] == 1 }.map(
-      \.name)
+    own.hasEarlierLevel = status.policy[.featureLevel] < FeatureLevel.current
+    own.hasPrincipals = hasPrincipals
+    own.idlePermissions = idle
+    own.lenientRules = AccountRules.keys.filter { status.policy[$0] == 1 }.map(\.name)
+    own.hasUnchosenRule = !AccountRules.keys.allSatisfy(status.policy.isSet)
     let silent = status.members.filter { $0.health == .down }.map {
       ExaminedNode(identity.name(of: $0.id), silence: "\(identity.name) cannot reach it")
     }

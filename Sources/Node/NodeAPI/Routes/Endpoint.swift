@@ -64,6 +64,12 @@ package final class Endpoint: Sendable {
       && !Set(roles + others).isDisjoint(with: [.operate, .member, .policy, .access])
   }
 
+  /// Whether monitors read it. They need no client certificate, and are served without a leader.
+  package var isMetrics: Bool { roles.first == .metrics }
+
+  /// Whether everybody may use it.
+  package var isPublic: Bool { roles.isEmpty }
+
   /// Whether its requests may have many payments: larger ones are allowed, and fewer of them at a
   /// time.
   package var takesMany: Bool { contents.contains(.jsonLines) }

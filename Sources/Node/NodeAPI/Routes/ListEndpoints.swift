@@ -48,7 +48,7 @@ extension Endpoint {
     _ request: EndpointRequest, _ node: NodeResources
   ) async throws(HTTPProblem) -> HTTPAnswer {
     let id = try TransactionID(given: request.name)
-    let consistency = try request.query.consistency(default: .local)
+    let consistency = try request.query.consistency()
     try await node.confirm(consistency)
     // If the node cannot look the payment up, the payment is in doubt: the answer must not say that
     // sending it again is safe.

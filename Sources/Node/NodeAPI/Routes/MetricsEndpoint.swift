@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import HybridTime
 import PlainText
@@ -14,7 +15,7 @@ extension Endpoint {
   /// The endpoint for monitoring systems.
   static let metrics = [
     Endpoint(
-      "GET", "/metrics", for: [],
+      "GET", "/metrics", for: [.metrics, .operate],
       "returns all metrics, in the text format of Prometheus or as JSON",
       parameters: ["format"]
     ) { request, node async throws(HTTPProblem) in

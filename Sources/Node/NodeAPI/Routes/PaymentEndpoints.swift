@@ -107,25 +107,30 @@ extension Endpoint {
     return answer
   }
 
-  /// The fields of a payment on the predecessor's routes, and the names of those that are ignored.
+  /// The fields of a payment on the predecessor's routes, the names of those that are ignored, and
+  /// the refusal of a near miss among them.
   private static func fields(of request: EndpointRequest) throws(HTTPProblem) -> (
-    fields: PaymentRequest, ignored: [String]
+    fields: PaymentRequest, ignored: [String], unread: HTTPProblem?
   ) {
     var (fields, ignored) = try request.read { body throws(HTTPProblem) in
       try PaymentBody.request(body)
     }
     if fields.transactionID == nil { fields.transactionID = try request.idempotencyKey.id() }
-    return (fields, ignored)
+    return (
+      fields, ignored, PaymentBody.nearMiss(among: ignored, of: fields, request.idempotencyKey)
+    )
   }
 
   @Sendable private static func shortPayment(_ request: EndpointRequest, _ node: NodeResources)
     throws(HTTPProblem) -> ShortRequest?
   {
-    let (fields, ignored) = try self.fields(of: request)
-    guard request.query.pairs.isEmpty, fields.transactionID != nil || !node.derivesIDs else {
+    let (fields, ignored, unread) = try self.fields(of: request)
+    let mayLackID: Bool = request.party.principal == nil && !node.derivesIDs
+    guard request.query.pairs.isEmpty, fields.transactionID != nil || mayLackID else {
       return nil
     }
-    let draft = try request.party.draft(fields, rules: node.rules, makeID: node.makeTransactionID)
+    let draft = try request.party.draft(
+      fields, unread: unread, rules: node.rules, makeID: node.makeTransactionID)
     let submission: SubmittedRecords = draft.unstamped
     return .write(submission, wantsEntries: false) { answer in
       guard case .applied(let sequence, let index, let stamp) = answer.results[0] else {
@@ -146,9 +151,9 @@ extension Endpoint {
     let waits = try request.query.value("time", mustBe: "certain, or absent") {
       $0 == "certain" ? true : nil
     }
-    var (fields, ignored) = try self.fields(of: request)
+    var (fields, ignored, unread) = try self.fields(of: request)
     func parse(_ rules: PaymentRules) throws(HTTPProblem) -> PaymentDraft {
-      try request.party.draft(fields, rules: rules, makeID: node.makeTransactionID)
+      try request.party.draft(fields, unread: unread, rules: rules, makeID: node.makeTransactionID)
     }
     var derived: DerivedID?
     if fields.transactionID == nil {
@@ -161,6 +166,10 @@ extension Endpoint {
       fields.transactionID = derived?.id.bytes
     }
     let draft = try await node.parsing(parse)
+    // Only the predecessor's clients, which had no credentials, may pay without an id.
+    guard fields.transactionID != nil || request.party.principal == nil else {
+      throw .transactionIDMissing
+    }
     let result = try await node.submit([draft.unstamped]).results[0]
     return try await respond(
       to: draft, with: result, ignored: ignored, derived: derived, waits: waits != nil, node)

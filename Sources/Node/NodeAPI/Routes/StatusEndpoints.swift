@@ -9,7 +9,9 @@ extension Endpoint {
       "summarizes the node's health; 503 while it refuses payments",
       parameters: [ReadConsistency.parameter]
     ) { request, node async throws(HTTPProblem) in
-      var answer = try await status(request, node, fresh: false) { $0.health($1, $2) }
+      var answer = try await status(request, node, fresh: false) {
+        $0.health($1, $2, hasCounts: !request.party.isStranger)
+      }
       // Load balancers check only the status code.
       if let why = node.status.status().unavailability {
         (answer.status, answer.retryAfterSeconds) = (503, why.retryAfterSeconds)

@@ -19,7 +19,7 @@ struct AccountSearch: Sendable {
   private static let candidateCountMax = 4096
   private static let roundCount = 128
 
-  private let prefixes: [[UInt8]]
+  private let ranges: [NameRange]
   /// The requested names that the client may read, or nil if it has named no account.
   private var names: Set<[UInt8]>?
   private var filter: AccountFilter
@@ -46,12 +46,12 @@ struct AccountSearch: Sendable {
     }
     filter.balances = least...most
     let selection = try AccountSelection(request)
-    prefixes = selection.prefixes
+    ranges = selection.ranges
     filter.pattern = selection.pattern
     pairs = try query.metadata(among: node.books?.terms ?? IndexedTerms(metadataKeys: nil))
     if !given.isEmpty {
       names = Set(try given.map(RequestParty.anyone.accountName)).filter { name in
-        selection.prefixes.contains { name.starts(with: $0) }
+        selection.ranges.contains { $0.contains(name) }
       }
     }
     guard let text = query["cursor"] else { return }
@@ -97,7 +97,7 @@ struct AccountSearch: Sendable {
   private func named(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
     do { try await node.accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
     let page = try await node.withLedger(isLong: true) { ledger in
-      ledger.accounts(prefixes: prefixes, filter: filter, after: cursor, limit: limit)
+      ledger.accounts(in: ranges, filter: filter, after: cursor, limit: limit)
     }
     return (page, try await node.metadata(of: page.accounts, isLong: true))
   }
@@ -110,13 +110,13 @@ struct AccountSearch: Sendable {
   {
     var page = Page([], nil)
     var shown = [Metadata]()
-    var rest = prefixes[...]
+    var rest = ranges[...]
     var last = cursor
     var candidateCount = 0
-    while let prefix = rest.first {
+    while let range = rest.first {
       guard candidateCount < Self.candidateCountMax else { return ((page.accounts, last), shown) }
       let keys = try await node.index.read(store) { [last] in
-        try candidates(in: store, prefix, after: last)
+        try candidates(in: store, range, after: last)
       }
       let accounts = try await node.withLedger { ledger in
         keys.compactMap { key in ledger.state(of: key).map { (key: key, state: $0) } }
@@ -136,12 +136,12 @@ struct AccountSearch: Sendable {
 
   /// Returns the candidates of the rarest requested pair, which is the one whose page of accounts
   /// reaches furthest.
-  private func candidates(in store: StoreSnapshot, _ prefix: [UInt8], after last: AccountKey?)
+  private func candidates(in store: StoreSnapshot, _ range: NameRange, after last: AccountKey?)
     throws
     -> [AccountKey]
   {
     let lists = try pairs.map {
-      try store.accounts(with: $0, prefix: prefix, after: last, countMax: Self.roundCount)
+      try store.accounts(with: $0, in: range, after: last, countMax: Self.roundCount)
     }
     return lists.first { $0.count < Self.roundCount }
       ?? lists.max { $0[Self.roundCount - 1] < $1[Self.roundCount - 1] } ?? []

@@ -4,8 +4,8 @@ import LedgerRecords
 struct AccountSelection: Equatable, Sendable {
   static let parameters: [String] = ["prefix", "pattern"]
 
-  /// Every selected name begins with one of these. They ascend, and none begins another.
-  let prefixes: [[UInt8]]
+  /// Every selected name is in one of these. They ascend, and do not overlap.
+  let ranges: [NameRange]
   let pattern: AccountPattern?
 
   init(_ request: EndpointRequest) throws(HTTPProblem) {
@@ -14,9 +14,9 @@ struct AccountSelection: Equatable, Sendable {
       throw .parameter("pattern", error.sentence("pattern"))
     }
     let beginning: [UInt8]? = if let pattern { pattern.beginning(within: prefix) } else { prefix }
-    prefixes = beginning.map(request.party.prefixes(within:)) ?? []
+    ranges = beginning.map { request.party.ranges(within: NameRange(prefix: $0)) } ?? []
   }
 
   /// Whether it selects the whole ledger.
-  var isEverything: Bool { prefixes == [[]] && pattern == nil }
+  var isEverything: Bool { ranges == [.all] && pattern == nil }
 }

@@ -84,9 +84,13 @@ private struct OperationSearch: Sendable {
     var candidateCount = 0
     var stepCount = 0
     let deadline = ContinuousClock.now + Self.patience
+    var readCount: Int = 0
     while !rest.isEmpty {
-      let count = min(candidateCount + query.limit + 1 - found.count, Self.roundCount)
-      let (candidates, left) = try await self.candidates(among: rest, countMax: count)
+      let count = min(readCount + query.limit + 1 - found.count, Self.roundCount)
+      let (read, left) = try await self.candidates(among: rest, countMax: count)
+      readCount += read.count
+      // The index does not tell deep prefixes apart, and a scan finds everybody's operations.
+      let candidates: [DecidedOperation] = read.filter(party.covers)
       let passing = try await visibleMatches(candidates)
       for event in query.isAscending ? passing : passing.reversed() {
         guard found.count < query.limit, stepCount < Self.stepCountMax else {
@@ -140,19 +144,14 @@ private struct OperationSearch: Sendable {
     }
   }
 
-  /// A clause that limits a search by prefix or amount to the reader's own accounts. Without it,
-  /// the operations of other tenants would be candidates, and a page that ends early would show
-  /// that.
+  /// A clause that limits every search to the reader's own accounts and its own rejections. Without
+  /// it, other tenants' operations would be candidates, and a page that ends early would show that.
   private var narrowing: [[SearchTerm]] {
-    let isWide: Bool = query.filter.clauses.joined().contains {
-      [.prefix, .amount].contains($0.kind)
+    guard party.isLimited, let principal = party.principal else { return [] }
+    let accounts: [SearchTerm] = party.ranges().map {
+      SearchTerm($0.isExact ? .account : .prefix, $0.start)
     }
-    guard isWide, let prefixes = party.prefixes else { return [] }
-    // The index has only the prefixes that end in a slash.
-    let terms: [SearchTerm] = prefixes.compactMap { prefix in
-      prefix.lastIndex(of: UInt8(ascii: "/")).map { SearchTerm(.prefix, prefix[...$0]) }
-    }
-    return terms.count == prefixes.count ? [terms] : []
+    return [accounts + [SearchTerm(.principal, principal.utf8)]]
   }
 
   /// Finds the next candidates by scanning the log, without the index.
@@ -174,11 +173,11 @@ private struct OperationSearch: Sendable {
     return (found, rest)
   }
 
-  /// Returns the candidates that the reader may read, and whose visible parts match the query.
+  /// Returns the candidates whose visible parts match the query.
   private func visibleMatches(_ candidates: [DecidedOperation]) async throws(HTTPProblem)
     -> [DecidedOperation]
   {
-    let readable = candidates.filter { query.filter.includes($0.time) && party.covers($0) }
+    let readable = candidates.filter { query.filter.includes($0.time) }
     var filters: [OperationFilter] = readable.map { _ in query.filter }
     if case let pairs = query.filter.pairs, !pairs.isEmpty, !readable.isEmpty {
       filters = try await node.index.read(store) {

@@ -62,8 +62,6 @@ package struct ProvenPeer: Hashable, Sendable {
   package let members: EventSequence
   /// The greetings with the peer's signature.
   package let signed: SignedGreetings
-  /// The version of the protocol on this connection. Both signatures cover what it follows from.
-  package let version: UInt16
 }
 
 /// The handshake on a new connection. Neither side accepts other frames before it is complete.
@@ -215,15 +213,12 @@ package struct PeerHandshake: Sendable {
         message: SignedGreetings.message(
           transcript, firstByteCount: firstByteCount, isDialler: isDialler), signature)
     else { return refuse(.falseProof) }
-    guard let version = PeerVersion.agreed(with: theirs.versions) else {
-      return refuse(.noCommonVersion)
-    }
     let peer = ProvenPeer(
       node: theirs.node, identity: theirs.identity, session: theirs.session,
       members: theirs.members,
       signed: SignedGreetings(
         transcript: transcript, firstByteCount: firstByteCount, isDialler: isDialler,
-        signature: signature), version: version)
+        signature: signature))
     var actions: [Action] = []
     if dialled != nil {
       guard let proof = proof(transcript, firstByteCount) else {

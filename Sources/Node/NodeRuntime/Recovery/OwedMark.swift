@@ -2,8 +2,6 @@ import SegmentLog
 
 /// How a data directory remembers that its log needs a restore mark: by an empty file
 /// `owes-mark-N`, where N is the number of marks that the log must reach.
-///
-/// Earlier releases ignore such a file, whereas they could not read a new field of the hard state.
 struct OwedMark<FileSystem: LogFileSystem> {
   private static var prefix: String { "owes-mark-" }
 

@@ -107,8 +107,19 @@ final class NodeGateway: PaymentResource, LedgerResource {
       let code = refusal == .notAMember ? "not_a_member" : "refused_by_peers"
       return Unavailability(code, silence(of: peer, refusal))
     }
+    if let peer = environment.transport.tooOldPeer {
+      return Unavailability(
+        "no_majority",
+        "this node refuses \(identity.name(of: peer)): \(PeerRefusal.versionTooOld.finding)")
+    }
     let node = environment.currentSnapshot()
     if node.isBarredFromFounding { return Unavailability("no_majority", OperatorLog.emptyReason) }
+    if !node.awaitedFounders.isEmpty {
+      let names: String = node.awaitedFounders.map(identity.name(of:)).joined(separator: ", ")
+      return Unavailability(
+        "no_majority",
+        "this node's log is empty, and a new ledger needs all first members: it waits for \(names)")
+    }
     guard node.isAbstaining else { return nil }
     return Unavailability(
       "abstaining",
@@ -319,7 +330,9 @@ extension NodeGateway: StatusResource {
 
   func access() -> AccessState {
     environment.published {
-      AccessState(table: $0.access, leaderlessNanoseconds: $0.leaderlessNanoseconds)
+      AccessState(
+        table: $0.access, leaderlessNanoseconds: $0.leaderlessNanoseconds,
+        featureLevel: $0.policy[.featureLevel])
     }
   }
 

@@ -12,9 +12,7 @@ final class HTTPResponder: Sendable {
   private let batchByteCountMax: Int
   /// Limits the number of such requests at a time.
   let batches: RequestLimit
-  private let access: ListenerAccess
-  /// Nil if clients need no authentication.
-  private let authenticator: Authenticator?
+  private let policy: AdmissionPolicy
   /// Nil if clients need no certificate.
   private let certificates: ClientCertificates?
   private let dates = DateCache()
@@ -26,9 +24,8 @@ final class HTTPResponder: Sendable {
   ) {
     log = RequestLog(node, isLocal: configuration.access.isLocal, logger: logger)
     self.node = node
-    self.authenticator = authenticator
     self.certificates = certificates
-    access = configuration.access
+    policy = AdmissionPolicy(configuration, authenticator: authenticator, node: node)
     bodyByteCountMax = configuration.bodyByteCountMax
     batchByteCountMax = configuration.batchByteCountMax
     batches = RequestLimit(configuration.batchRequestsMax)
@@ -42,15 +39,19 @@ final class HTTPResponder: Sendable {
   /// Who sent a request. Replaces the target by a problem if that party may not use it.
   func admit(_ facts: inout RequestFacts, on channel: any Channel) async -> RequestParty {
     let client = await certificates?.client(of: channel)
-    facts.check(access, client, isKeyChecked: authenticator != nil)
+    do throws(HTTPProblem) { try await policy.learnOfPrincipals(for: facts) } catch {
+      facts.target = .failure(error)
+    }
+    let gate: AdmissionPolicy.Gate = policy.gate
+    facts.check(gate.access, client, isKeyChecked: gate.authenticator != nil)
     if let page = facts.page, case .success(let target) = facts.target,
-      let refusal = access.refusal(target.endpoint, page: page),
+      let refusal = gate.access.refusal(target.endpoint, page: page),
       (try? await channel.nioSSL_tlsVersion().get()) == nil
     {
       facts.target = .failure(refusal)
     }
-    guard let authenticator, case .success(let target) = facts.target else {
-      return onThisListener(nil)
+    guard let authenticator = gate.authenticator, case .success(let target) = facts.target else {
+      return gate.limited(nil)
     }
     do throws(HTTPProblem) {
       let party = try await authenticator.party(
@@ -59,18 +60,11 @@ final class HTTPResponder: Sendable {
           certificate: client, authorization: facts.authorization,
           address: channel.remoteAddress?.ipAddress),
         node.status.access(), catchUp: node.confirmAccess)
-      return onThisListener(party)
+      return gate.limited(party)
     } catch {
-      facts.target = .failure(error)
+      facts.target = .failure(error.explained { node.status.status().unavailability })
       return .anyone
     }
-  }
-
-  /// Gives a party the limits of this listener. Nil stands for a client without authentication.
-  private func onThisListener(_ given: RequestParty?) -> RequestParty {
-    var party: RequestParty = given ?? (access.isLocal ? .local : .anyone)
-    party.mayAdminister = access.servesAdministration
-    return party
   }
 
   /// The result of ``admit(_:on:)``, if it admits the client without waiting for anything.
@@ -80,13 +74,15 @@ final class HTTPResponder: Sendable {
       guard let known = certificates.knownClient(of: channel) else { return nil }
       client = known
     }
-    facts.check(access, client, isKeyChecked: authenticator != nil)
+    guard !policy.mayLackPrincipals(for: facts) else { return nil }
+    let gate: AdmissionPolicy.Gate = policy.gate
+    facts.check(gate.access, client, isKeyChecked: gate.authenticator != nil)
     guard facts.page == nil, case .success(let target) = facts.target else { return nil }
-    guard let authenticator else { return onThisListener(nil) }
+    guard let authenticator = gate.authenticator else { return gate.limited(nil) }
     let credentials = Authenticator.Credentials(
       certificate: client, authorization: facts.authorization)
     return authenticator.knownParty(for: target.endpoint, credentials, node.status.access())
-      .map(onThisListener)
+      .map(gate.limited)
   }
 
   /// Starts a short request without a task, or returns false. `completion` is called once, on the
@@ -103,7 +99,7 @@ final class HTTPResponder: Sendable {
     // A read must show nothing newer than its client's permissions, so it starts again if they
     // have changed meanwhile.
     var restart: (@Sendable () -> ShortResult?)?
-    if !target.endpoint.hasBody, party.principal != nil {
+    if !target.endpoint.hasBody, policy.mayChange(party) {
       restart = {
         guard self.knownParty(facts, on: channel) != party else { return nil }
         return .task { await self.answer(facts, from: nil, body: body, on: channel) }
@@ -137,7 +133,7 @@ final class HTTPResponder: Sendable {
     let party: RequestParty = if let admitted { admitted } else { await admit(&facts, on: channel) }
     var answer: HTTPAnswer
     var again: EndpointRequest.Admission?
-    if party.principal != nil {
+    if policy.mayChange(party) {
       again = { [facts] () async throws(HTTPProblem) in
         try await self.admitAgain(facts, on: channel)
       }

@@ -15,6 +15,9 @@ package struct HTTPServerConfiguration: Sendable {
   var onListening: (@Sendable (any Channel) -> Void)?
   /// Which requests are served, and to whom.
   var access = ListenerAccess()
+  /// Replaces ``access`` once the ledger has had a principal. Until then no credentials are
+  /// checked. Nil if the settings alone decide.
+  var accessWithPrincipals: ListenerAccess?
   /// Maximum length of a request's body, bytes.
   package var bodyByteCountMax = 64 << 10
   /// Maximum length of the body of a request with many payments, bytes.

@@ -73,13 +73,13 @@ struct RequestFacts: Sendable {
       case .userAgent: browser.agent = value
       case .acceptLanguage: browser.hasLanguage = true
       case .priority: browser.hasPriority = true
-      case .fetchSite: browser.hasFetchSite = true
+      case .fetchSite, .referer: browser.namesPage = true
       case .lastEventID: headers.lastEventID = value
       case .ledger: headers.ledger = value
       case .requestID: requestID = value
       case .traceParent: traceParent = value
       case .upgrade: leavesHTTP = true
-      case nil: break
+      case nil: idempotencyKey.note(unknownHeader: name)
       }
     }
     if browser.areClear { page = host }
@@ -90,12 +90,12 @@ struct RequestFacts: Sendable {
     var agent = ""
     var hasLanguage = false
     var hasPriority = false
-    var hasFetchSite = false
+    var namesPage = false
 
     /// In Firefox a page can change `User-Agent`, but cannot remove the language and the priority.
     /// Libraries send at most one of these two. PowerShell and monitors call themselves Mozilla.
     var areClear: Bool {
-      hasFetchSite || hasLanguage && hasPriority
+      namesPage || hasLanguage && hasPriority
         || agent.utf8.starts(with: "Mozilla/".utf8)
           && (hasLanguage || !["PowerShell", "compatible;"].contains { agent.contains($0) })
     }
@@ -103,7 +103,7 @@ struct RequestFacts: Sendable {
 
   /// The fields that matter here.
   private enum Name: String, CaseIterable {
-    case host, authorization, expect, upgrade, accept, origin, priority
+    case host, authorization, expect, upgrade, accept, origin, priority, referer
     case userAgent = "user-agent"
     case acceptLanguage = "accept-language"
     case fetchSite = "sec-fetch-site"

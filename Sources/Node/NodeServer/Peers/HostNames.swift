@@ -14,16 +14,11 @@ enum HostNames {
   private struct Entry {
     var addresses: [SocketAddress] = []
     var isLookingUp = false
-    /// The time until which the first look-up may still succeed. It is moved into the past when the
-    /// look-up ends.
-    var pendingUntil = NIODeadline.now() + .seconds(10)
   }
 
   /// No address of this host is known yet.
   struct Unresolved: Error {
     let host: String
-    /// Whether the name server may still respond.
-    let isPending: Bool
   }
 
   /// One entry for each address of a member or a time server that this process has known.
@@ -46,7 +41,6 @@ enum HostNames {
         let found = lookUp(host)
         entries.withLock { entries in
           entries[host]?.isLookingUp = false
-          entries[host]?.pendingUntil = .distantPast
           if !found.isEmpty { entries[host]?.addresses = found }
         }
       }
@@ -61,8 +55,7 @@ enum HostNames {
     let entry = entries.withLock { $0[host] } ?? Entry()
     guard entry.isLookingUp, .now() < deadline else {
       return entry.addresses.isEmpty
-        ? loop.makeFailedFuture(
-          Unresolved(host: host.host, isPending: .now() < entry.pendingUntil))
+        ? loop.makeFailedFuture(Unresolved(host: host.host))
         : loop.makeSucceededFuture(entry.addresses)
     }
     return loop.flatScheduleTask(in: pollInterval) { result(of: host, on: loop, by: deadline) }

@@ -165,12 +165,9 @@ final class PeerConnection: ChannelInboundHandler {
     fail(failure.sentence)
   }
 
-  /// Buffers a message until ``flush()``, in the connection's version of the protocol. Drops it if
-  /// that version has no such message, or if the peer is far behind.
+  /// Buffers a message until ``flush()``. Drops it if the peer is far behind.
   func write(_ message: PeerMessage, encode: (PeerMessage) -> ByteBuffer) {
-    guard let channel, !isClosing, case .established(let peer) = state,
-      let message = message.expressed(in: peer.version)
-    else { return }
+    guard let channel, !isClosing, case .established = state else { return }
     if !channel.isWritable, isBacklogged(channel) { return }
     let frame = encode(message)
     channel.pipeline.syncOperations.write(NIOAny(frame), promise: nil)
@@ -338,7 +335,7 @@ extension PeerConnection {
       let message: Result<PeerMessage, PeerFrameError>? = unread.withUnsafeReadableBytes { bytes in
         let frame = UnsafeRawBufferPointer(rebasing: bytes[0..<frameByteCount])
         guard let openers, PeerFrame.hasRecords(above: openers.inlineByteCountMax, frame.bytes)
-        else { return opener.decode(frame, version: peer.version) }
+        else { return opener.decode(frame) }
         open(frame, of: peer, now, openers.pool)
         return nil
       }
@@ -368,7 +365,7 @@ extension PeerConnection {
     let connection = NIOLoopBound(self, eventLoop: loop)
     openers.submit { [opener] state in
       guard case .active = state else { return }
-      let message = opener.decodeCopy(version: peer.version)
+      let message = opener.decodeCopy()
       loop.execute { connection.value.opened(message, from: peer, now) }
     }
   }
@@ -392,11 +389,9 @@ private final class FrameOpener: @unchecked Sendable {
   /// The frame for the batch stage. Its memory is used again.
   private var copied: [UInt8] = []
 
-  func decode(
-    _ frame: UnsafeRawBufferPointer, version: UInt16
-  ) -> Result<PeerMessage, PeerFrameError> {
+  func decode(_ frame: UnsafeRawBufferPointer) -> Result<PeerMessage, PeerFrameError> {
     do throws(PeerFrameError) {
-      return .success(try PeerFrame.decode(frame.bytes, opener: &opener, version: version))
+      return .success(try PeerFrame.decode(frame.bytes, opener: &opener))
     } catch {
       return .failure(error)
     }
@@ -408,8 +403,8 @@ private final class FrameOpener: @unchecked Sendable {
   }
 
   /// Decodes the copied frame, and checks the records in it.
-  func decodeCopy(version: UInt16) -> Result<PeerMessage, PeerFrameError> {
-    let message = copied.withUnsafeBytes { decode($0, version: version) }
+  func decodeCopy() -> Result<PeerMessage, PeerFrameError> {
+    let message = copied.withUnsafeBytes { decode($0) }
     switch message {
     case .success(.append(_, let batches)): batches.forEach { $0.checkRecords() }
     case .success(.forward(var events)):

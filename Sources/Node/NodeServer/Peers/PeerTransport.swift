@@ -41,6 +41,8 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
   private var reported: [NodeID: Set<PeerRefusal>] = [:]
   /// Peers that refuse this node, with the reason. Read from any thread.
   private let refusing = Mutex<[NodeID: PeerRefusal]>([:])
+  /// Peers that this node refuses because their release is too old. Read from any thread.
+  private let tooOld = Mutex<Set<NodeID>>([])
   /// Peers that refused an outgoing connection, or were refused on one. They are dialled less
   /// often.
   private var refusedDials: Set<NodeID> = []
@@ -291,9 +293,8 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     }.whenComplete { result in
       self.dials[peer]?.isUnderWay = false
       self.endClosing()
-      if case .failure(let error) = result {
+      if case .failure = result {
         self.dials[peer]?.connection = nil
-        if (error as? HostNames.Unresolved)?.isPending != true { self.tried(peer, .failed) }
         self.dialLater(peer)
       }
     }
@@ -374,6 +375,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     let admission = delegate?.admission(of: peer.node, peer.identity, by: steps)
     if case .refused(let refusal)? = admission {
       if connection.isDialled { refusedDials.insert(peer.node) }
+      if refusal == .versionTooOld { tooOld.withLock { _ = $0.insert(peer.node) } }
       if connection.isDialled, refusal == .otherKey, let history = peer.identity.history {
         delegate?.metUnauthenticated(history, at: peer.node)
       }
@@ -411,6 +413,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     starts.note(peer)
     reported[number] = nil
     refusing.withLock { $0[number] = nil }
+    tooOld.withLock { _ = $0.remove(number) }
     refusedDials.remove(number)
     logger.info("peer connected", metadata: ["peer": "\(number.rawValue)"])
     // Deferred: the connection accepts messages only after this function has returned.
@@ -425,7 +428,7 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     by peer: ProvenPeer?
   ) {
     if let newer, let start = credentials.newerStart(by: newer) {
-      delegate?.isOldCopy(newerStart: start, announced: newer.greeting?.identity.knownHistory)
+      delegate?.isOldCopy(newerStart: start, announced: newer.greeting?.identity.history)
     }
     if refusal == .otherHistory, let peer, connections[peer.node] == nil {
       delegate?.peerSaid(.refused(refusal), peer: peer.node, at: clock.now())
@@ -433,7 +436,6 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
     let number = peer?.node ?? dialledPeer(connection)
     guard let number else { return }
     if [.otherDirectory, .otherKey, .notAMember].contains(refusal) { tried(number, .refused) }
-    if [.starting, .meantForAnother].contains(refusal) { tried(number, .undecided) }
     guard refusal != .starting else { return }
     // After a restart of this node, its previous connection may still be open on the peer's side.
     if connection.isDialled, refusal != .alreadyConnected { refusedDials.insert(number) }
@@ -446,6 +448,9 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
 
   /// The last refusal of each peer that refuses this node. From any thread.
   var refusals: [NodeID: PeerRefusal] { refusing.withLock { $0 } }
+
+  /// The first peer that this node refuses because its release is too old. From any thread.
+  var tooOldPeer: NodeID? { tooOld.withLock { $0.min() } }
 
   func received(_ message: PeerMessage, from peer: NodeID, at time: HostTime) {
     delegate?.peerSaid(message, peer: peer, at: time)
@@ -466,7 +471,6 @@ final class PeerTransport: PeerConnectionOwner, @unchecked Sendable {
         dials[dialled]?.connection = nil
         let hasNoTLS = connection.certificate.map { $0.names.peer == .zero } ?? false
         dials[dialled]?.isPlain = tls?.isRequired == false && hasNoTLS
-        tried(dialled, .failed)
         dialLater(dialled)
       }
       return

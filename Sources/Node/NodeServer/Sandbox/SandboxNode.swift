@@ -23,13 +23,7 @@ struct SandboxNode: SandboxResource {
     self.gateway = gateway
     let isReady: Bool = await Self.wait {
       let status: NodeStatus = await gateway.freshStatus()
-      guard status.unavailability == nil, status.policy[.featureLevel] == FeatureLevel.current,
-        status.members.allSatisfy({ $0.clientAddress != nil })
-      else { return false }
-      for key in PolicyKey.strict where settings.isStrict {
-        guard case .done = await gateway.administer(.setPolicy(key, to: 0)) else { return false }
-      }
-      return true
+      return status.unavailability == nil && status.members.allSatisfy { $0.clientAddress != nil }
     }
     guard isReady else { throw .sandboxNotReady(reasons: gateway.status().reasons) }
     for action in settings.identity?.access ?? [] {

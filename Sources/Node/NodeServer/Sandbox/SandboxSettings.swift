@@ -10,7 +10,6 @@ package struct SandboxSettings: Sendable {
   let cluster = ClusterID(sandbox: .random(in: 0 ... .max))
   /// The initial time in nanoseconds since 1970; nil for the real time.
   let time: Int64?
-  let isStrict: Bool
   /// What the node takes over from its predecessor; nil if it takes nothing.
   let identity: SandboxIdentity?
   /// The connection to `syncpay sandbox`.
@@ -48,15 +47,16 @@ extension NodeSettings {
       "node.id=1", "node.data_directory=\(directory)", "cluster.name=sandbox",
       "cluster.members=1=127.0.0.1:\(port)", "http.host=\(host)", "http.port=\(port)",
       "time.host_clock_bound_milliseconds=\(SandboxSettings.boundMilliseconds)",
-      "log.level=warning",
+      "log.level=warning", "cluster.first_rules=\(isStrict ? "strict" : "lenient")",
     ]
-    var settings = try await SettingsLoader(file: nil, environment: [:], flags: own + flags).load()
+    var settings = try await SettingsLoader(file: nil, environment: [:], flags: own + flags).load(
+      isSandbox: true)
     // No peer ever connects, so any free port will do.
     settings.peerBind.port = 0
     settings.timeBind = nil
     settings.usesKernelClock = false
     settings.sandbox = SandboxSettings(
-      time: time, isStrict: isStrict, identity: try SandboxSupervisor.inherit(from: predecessor),
+      time: time, identity: try SandboxSupervisor.inherit(from: predecessor),
       supervisor: try SandboxSupervisor(creating: directory))
     return settings
   }

@@ -26,8 +26,12 @@ package struct NodeSettings: Sendable {
   package var pins: [NodeID: [UInt8]] = [:]
   /// Whether this node is to be added to a running cluster.
   package var isJoining: Bool
-  /// Whether this node may help to begin a new ledger.
-  package var mayFound = true
+  /// When this node may help to begin a new ledger.
+  var founding: Founding = .withAll
+  /// The rules of a new ledger.
+  var firstRules: AccountRules = .safe
+  /// The API key that a new ledger logs; nil for none.
+  var firstKey: FirstKey?
   /// Address that this node's peer listener binds.
   package var peerBind: HostPort
   /// Files for TLS between nodes; nil without TLS.
@@ -38,8 +42,8 @@ package struct NodeSettings: Sendable {
   package var httpTLS: TLSFiles?
   /// Path of the Unix socket for changes of the cluster; nil without one.
   package var adminSocket: String?
-  /// Whether clients must prove for whom they act.
-  package var authentication = AuthenticationMode.off
+  /// Whether clients must prove for whom they act; nil if the ledger's principals decide that.
+  package var authentication: AuthenticationMode?
   /// Which JSON Web Tokens of clients are accepted; nil for none.
   package var tokens: TokenSettings?
   /// Whether plain HTTP is served in addition to HTTPS.
@@ -87,6 +91,15 @@ package struct NodeSettings: Sendable {
   /// The address that the node announces to clients: `host:port`, or `https://host:port`.
   var announcedAddress: String { (httpTLS == nil ? "" : "https://") + "\(clientAddress)" }
 
+  var mayFound: Bool { founding != .never }
+
+  /// Why the node cannot start without a data directory; nil if it has one.
+  package var missingDirectory: String? {
+    guard dataDirectory.isEmpty else { return nil }
+    return "a node starts only with node.data_directory. Without it, versions before 2.0 used "
+      + "data/\(name) in the working directory"
+  }
+
   /// How connections between nodes are protected.
   var peerProtection: PeerProtection {
     guard peerTLS != nil else { return .none }
@@ -123,7 +136,11 @@ package struct NodeSettings: Sendable {
         id: $0.id, peerAddress: "\($0.address)", publicKey: pins[$0.id] ?? [])
     }
     (replica.name, replica.clientAddress) = (name, announcedAddress)
-    (replica.founding, replica.restoresResults) = (mayFound ? .afterTries : .never, true)
+    replica.founding = founding
+    replica.restoresResults = true
+    replica.hasTimeServers = !timeServers.isEmpty
+    replica.firstRules = firstRules
+    replica.firstKey = firstKey
     replica.batchEventsMax = self[.batchEvents]
     replica.batchByteCountMax = self[.batchBytes]
     replica.batchesInFlightMax = self[.batchesInFlight]

@@ -10,7 +10,7 @@ package struct SettingKey: Sendable {
     /// `true` or `false`.
     case boolean(default: Bool)
     /// Text.
-    case text(default: String)
+    case text(default: String?)
     /// A list of texts.
     case list(default: [String]?)
   }
@@ -21,8 +21,6 @@ package struct SettingKey: Sendable {
   package let kind: Kind
   /// Description for operators.
   package let summary: String
-  /// What to use instead, for a setting of an earlier release that only has its default now.
-  private(set) var replacement: String?
 
   init(_ name: String, _ kind: Kind, _ summary: String) {
     self.name = name
@@ -30,21 +28,14 @@ package struct SettingKey: Sendable {
     self.summary = summary
   }
 
-  /// An integer setting of an earlier release. It is accepted at 0, so that its files still work.
-  fileprivate func replaced(by replacement: String) -> SettingKey {
-    var key = self
-    key.replacement = replacement
-    return key
-  }
-
   /// The default as the documentation shows it.
   package var defaultText: String {
     switch kind {
     case .integer(let value?, _): String(value)
     case .boolean(let value): String(value)
-    case .text(let value): value.isEmpty ? "(empty)" : value
+    case .text(let value?): value.isEmpty ? "(empty)" : value
     case .list(let values?): values.isEmpty ? "(none)" : values.joined(separator: ",")
-    case .integer(nil, _), .list(nil): "(required)"
+    case .integer(nil, _), .text(nil), .list(nil): "(required)"
     }
   }
 }
@@ -57,8 +48,8 @@ extension SettingKey {
     "The node's name in responses, which it announces to the cluster. Empty: node<id>. A name that"
       + " another member already has is ignored.")
   static let dataDirectory = SettingKey(
-    "node.data_directory", .text(default: ""),
-    "Directory of the log and the hard state. Empty: data/<name>. Never share one between nodes.")
+    "node.data_directory", .text(default: nil),
+    "Directory of the log and the hard state. Never share one between nodes.")
   static let clusterName = SettingKey(
     "cluster.name", .text(default: "syncpay"),
     "The cluster's name. Nodes and segments of another cluster are refused.")
@@ -75,9 +66,17 @@ extension SettingKey {
       + " only until the node's log names it as a member.")
   static let clusterMayFound = SettingKey(
     "cluster.may_found", .boolean(default: true),
-    "Whether this node may bootstrap a cluster while its log is empty. Set it to false after"
-      + " the cluster's first start: nodes that have lost their data then never start a second one."
+    "Whether this node may bootstrap a cluster, which needs all first members with empty logs. Set"
+      + " it to false after the first start, so that the loss of all disks starts no second ledger."
   )
+  static let clusterFirstRules = SettingKey(
+    "cluster.first_rules", .text(default: "safe"),
+    "The rules for accounts that a new ledger logs before its first operation: safe, strict or"
+      + " lenient. A ledger that has operations keeps its rules.")
+  static let clusterFirstKey = SettingKey(
+    "cluster.first_key", .text(default: ""),
+    "The id and the SHA-256 of an API key as ID:HASH, from syncpay cluster init. A new ledger logs"
+      + " it with its first rules, for the principal operator. Later starts ignore it.")
   static let peerBind = SettingKey(
     "cluster.bind_host", .text(default: ""),
     "Address that the peer listener binds. Empty: the host of this node's own entry in"
@@ -123,10 +122,11 @@ extension SettingKey {
       + "format. With it, clients must present a certificate; load balancers and monitors need "
       + "none. Needs http.certificate. Empty: clients need no certificate.")
   static let httpAuthentication = SettingKey(
-    "http.authentication", .text(default: "off"),
+    "http.authentication", .text(default: ""),
     "Whether clients must authenticate with an API key or a client certificate: off, "
       + "optional (requests with credentials are checked, the others are served as with off) "
-      + "or required. What each principal may do is set with syncpay access.")
+      + "or required. Empty: required as soon as the ledger has had a principal. A node that other "
+      + "hosts can reach needs this setting or http.client_ca.")
   static let httpTokenKeys = SettingKey(
     "http.jwt_keys", .text(default: ""),
     "File with the public keys of an identity provider (JWK Set, RFC 7517). With it, clients may"
@@ -345,14 +345,6 @@ extension SettingKey {
     "time.report_seconds", .integer(default: 10, 1...3600),
     "Longest interval between two clock reports of this node in the log. Reports begin one second"
       + " apart and become less frequent while nothing changes.")
-  static let timeTestOffset = SettingKey(
-    "time.test_raw_offset_milliseconds", .integer(default: 0, 0...0),
-    "Has no effect. To test with a wrong clock, run syncpayd-wrong-clock --clock-offset."
-  ).replaced(by: "syncpayd-wrong-clock --clock-offset")
-  static let timeTestDrift = SettingKey(
-    "time.test_raw_drift_ppm", .integer(default: 0, 0...0),
-    "Has no effect. To test with a drifting clock, run syncpayd-wrong-clock --clock-drift."
-  ).replaced(by: "syncpayd-wrong-clock --clock-drift")
   static let logLevel = SettingKey(
     "log.level", .text(default: "info"),
     "Lowest level that is logged: trace, debug, info, notice, warning, error, critical."
@@ -363,7 +355,7 @@ extension SettingKey {
   /// Every setting, in the order of the documentation.
   package static let all: [SettingKey] = [
     nodeID, nodeName, dataDirectory, archiveDirectory, clusterName, clusterMembers, clusterJoin,
-    clusterMayFound,
+    clusterMayFound, clusterFirstRules, clusterFirstKey,
     peerBind, peerCertificate, peerKey, peerAuthorities, peerInsecure, certificateDays, httpHost,
     httpAdvertise, httpCertificate, httpKey, httpClientAuthorities, httpAuthentication,
     httpTokenKeys, httpTokenIssuer, httpTokenAudience,
@@ -384,6 +376,6 @@ extension SettingKey {
     timePeerPoll,
     timeDrift, timeFrequency,
     timeSlew, timeHostBound,
-    timeAheadMax, timeReportSeconds, timeTestOffset, timeTestDrift, logLevel, logFormat,
+    timeAheadMax, timeReportSeconds, logLevel, logFormat,
   ]
 }

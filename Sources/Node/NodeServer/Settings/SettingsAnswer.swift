@@ -1,5 +1,6 @@
 import Bytes
 import PlainText
+import LedgerRecords
 import Logging
 import NodeAPI
 
@@ -31,6 +32,8 @@ extension NodeSettings {
       }
     case SettingKey.clusterJoin.name: isJoining
     case SettingKey.clusterMayFound.name: mayFound
+    case SettingKey.clusterFirstRules.name: firstRules.rawValue
+    case SettingKey.clusterFirstKey.name: firstKey?.text ?? ""
     case SettingKey.peerBind.name: peerBind.host
     case SettingKey.peerCertificate.name: peerTLS?.certificate ?? ""
     case SettingKey.peerKey.name: peerTLS?.key ?? ""
@@ -40,7 +43,7 @@ extension NodeSettings {
     case SettingKey.httpCertificate.name: httpTLS?.certificate ?? ""
     case SettingKey.httpKey.name: httpTLS?.key ?? ""
     case SettingKey.httpClientAuthorities.name: httpTLS?.authorities ?? ""
-    case SettingKey.httpAuthentication.name: authentication.rawValue
+    case SettingKey.httpAuthentication.name: authentication?.rawValue ?? ""
     case SettingKey.httpTokenKeys.name: tokens?.keys ?? ""
     case SettingKey.httpTokenIssuer.name: tokens?.issuer ?? ""
     case SettingKey.httpTokenAudience.name: tokens?.audience ?? ""

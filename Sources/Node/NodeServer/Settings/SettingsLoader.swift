@@ -1,3 +1,4 @@
+import Replica
 import LedgerRecords
 import Bytes
 import Configuration
@@ -8,14 +9,17 @@ import NodeAPI
 package struct SettingsLoader: Sendable {
   /// Reads from the flags, the environment and the file, in this order of precedence.
   private let reader: ConfigReader
+  private let nearMiss: (given: String, meant: String)?
 
   /// Creates a loader. `flags` have the form `key=value`.
   package init(
     file: String?, environment: [String: String], flags: [String]
   ) async throws(SettingsProblem) {
     var providers: [any ConfigProvider] = [try Self.flagProvider(flags)]
+    let variables = SettingsEnvironment(environment)
+    nearMiss = variables.nearMiss
     providers.append(
-      EnvironmentVariablesProvider(environmentVariables: SettingsEnvironment(environment).settings)
+      EnvironmentVariablesProvider(environmentVariables: variables.settings)
         .prefixKeys(with: "syncpay"))
     if let file { providers.append(Self.provider("file", try SettingsFile.read(file))) }
     reader = ConfigReader(providers: providers)
@@ -31,19 +35,13 @@ package struct SettingsLoader: Sendable {
   }
 
   /// Loads all settings. Validates each one, then the relations between them.
-  package func load() async throws(SettingsProblem) -> NodeSettings {
-    var integers: [String: Int] = [:]
-    for key in SettingKey.all {
-      guard case .integer(let standard, let range) = key.kind else { continue }
-      guard let value = try await integer(key) ?? standard else { throw .missing(key: key.name) }
-      guard range.contains(value) else {
-        if let program = key.replacement {
-          throw .replaced(key: key.name, value: value, by: program)
-        }
-        throw .outOfRange(key: key.name, value: value, range: range)
-      }
-      integers[key.name] = value
+  package func load(isSandbox: Bool = false) async throws(SettingsProblem) -> NodeSettings {
+    if let (given, meant) = nearMiss {
+      throw .contradiction(
+        "the variable \(given.debugDescription) names no setting: did you mean \(meant)? Correct "
+          + "it, or remove it from the node's environment")
     }
+    let integers: [String: Int] = try await integers()
     let isJoining = try await boolean(.clusterJoin)
     guard let number = integers[SettingKey.nodeID.name] else {
       throw .missing(key: SettingKey.nodeID.name)
@@ -69,7 +67,7 @@ package struct SettingsLoader: Sendable {
     let httpHost = try await text(.httpHost, emptyMeans: "127.0.0.1")
     var settings = NodeSettings(
       id: id, name: name,
-      dataDirectory: try await text(.dataDirectory, emptyMeans: "data/\(name)"),
+      dataDirectory: try await text(.dataDirectory, emptyMeans: ""),
       archiveDirectory: try await archive(),
       clusterName: try await text(.clusterName, emptyMeans: "syncpay"), members: members,
       isJoining: isJoining, peerBind: bind,
@@ -82,7 +80,9 @@ package struct SettingsLoader: Sendable {
         httpHost, port: integers[SettingKey.httpPort.name] ?? 0, own.address.host),
       integers: integers)
     settings.isLogJSON = try await isLogJSON()
-    settings.mayFound = try await boolean(.clusterMayFound)
+    settings.firstRules = try await firstRules()
+    settings.firstKey = try await firstKey()
+    settings.founding = try await boolean(.clusterMayFound) ? .withAll : .never
     settings.hasConsole = try await boolean(.httpConsole)
     settings.hostNames = try await list(.httpHostNames)
     settings.hasSearch = try await boolean(.searchEnabled)
@@ -99,7 +99,21 @@ package struct SettingsLoader: Sendable {
     let socket = try await text(.adminSocket, emptyMeans: "")
     settings.adminSocket = socket.isEmpty ? nil : socket
     try check(settings)
+    try checkAccess(settings, isSandbox: isSandbox)
     return settings
+  }
+
+  private func integers() async throws(SettingsProblem) -> [String: Int] {
+    var integers: [String: Int] = [:]
+    for key in SettingKey.all {
+      guard case .integer(let standard, let range) = key.kind else { continue }
+      guard let value = try await integer(key) ?? standard else { throw .missing(key: key.name) }
+      guard range.contains(value) else {
+        throw .outOfRange(key: key.name, value: value, range: range)
+      }
+      integers[key.name] = value
+    }
+    return integers
   }
 
   private func paymentLimits() async throws(SettingsProblem) -> [String] {
@@ -112,8 +126,30 @@ package struct SettingsLoader: Sendable {
         + " a code")
   }
 
-  private func authentication() async throws(SettingsProblem) -> AuthenticationMode {
-    let name = try await text(.httpAuthentication, emptyMeans: "off")
+  private func firstRules() async throws(SettingsProblem) -> AccountRules {
+    let name: String = try await text(.clusterFirstRules, emptyMeans: AccountRules.safe.rawValue)
+    guard let rules = AccountRules(rawValue: name) else {
+      throw .wrongKind(
+        key: SettingKey.clusterFirstRules.name, reason: "it must be safe, strict or lenient")
+    }
+    return rules
+  }
+
+  private func firstKey() async throws(SettingsProblem) -> FirstKey? {
+    let given: String = try await text(.clusterFirstKey, emptyMeans: "")
+    guard !given.isEmpty else { return nil }
+    guard let key = FirstKey(text: given) else {
+      // The value is not shown, because it may be the key itself.
+      throw .wrongKind(
+        key: SettingKey.clusterFirstKey.name,
+        reason: "it must be a key's id and its SHA-256 in hexadecimal digits, as ID:HASH")
+    }
+    return key
+  }
+
+  private func authentication() async throws(SettingsProblem) -> AuthenticationMode? {
+    let name = try await text(.httpAuthentication, emptyMeans: "")
+    guard !name.isEmpty else { return nil }
     guard let mode = AuthenticationMode(rawValue: name) else {
       throw .wrongKind(
         key: SettingKey.httpAuthentication.name, reason: "it must be off, optional or required")
@@ -228,15 +264,6 @@ package struct SettingsLoader: Sendable {
         "http.insecure must not be set together with http.client_ca: plain HTTP has no certificates"
       )
     }
-    // The first rules can be set only by somebody who needs none.
-    guard settings.authentication == .off || settings.adminSocket != nil else {
-      throw .contradiction(
-        "http.authentication needs admin.socket, because the first principal can only get "
-          + "its rules through that socket")
-    }
-    guard settings.authentication != .off || settings.tokens == nil else {
-      throw .contradiction("http.jwt_keys needs http.authentication")
-    }
     // The size of sockaddr_un.sun_path, with its final zero byte: unix(7).
     guard settings.adminSocket?.utf8.count ?? 0 < 108 else {
       throw .contradiction("admin.socket must have fewer than 108 bytes")
@@ -259,6 +286,28 @@ package struct SettingsLoader: Sendable {
         "other hosts can reach the peer listener \(settings.peerBind), so it needs TLS: set"
           + " peer.certificate, peer.key and peer.ca (syncpay pki makes the files), or allow"
           + " connections without TLS with peer.insecure")
+    }
+  }
+
+  private func checkAccess(_ settings: NodeSettings, isSandbox: Bool) throws(SettingsProblem) {
+    let isChecked: Bool = settings.authentication ?? .off != .off
+    // The first rules can be set only by somebody who needs none.
+    guard !isChecked || settings.adminSocket != nil || settings.firstKey != nil else {
+      throw .contradiction(
+        "http.authentication needs admin.socket or cluster.first_key, because nothing else can "
+          + "create the first principal")
+    }
+    guard isChecked || settings.tokens == nil else {
+      throw .contradiction("http.jwt_keys needs http.authentication")
+    }
+    let address = HostPort(host: settings.httpHost, port: settings[.httpPort])
+    let isDecided: Bool = settings.authentication != nil || settings.httpTLS?.authorities != nil
+    guard isDecided || address.isLoopback || isSandbox else {
+      throw .contradiction(
+        "other hosts can reach the HTTP listener \(address), so decide who may use it: set "
+          + "http.authentication to required (or to off, which lets everybody pay), or demand "
+          + "client certificates with http.client_ca. 'syncpay cluster init' writes secure settings"
+      )
     }
   }
 
@@ -286,7 +335,7 @@ package struct SettingsLoader: Sendable {
     } catch {
       throw .wrongKind(key: key.name, reason: "must be text (\(error))")
     }
-    if case .text(let value) = key.kind, !value.isEmpty { return value }
+    if case .text(let value?) = key.kind, !value.isEmpty { return value }
     return standard
   }
 

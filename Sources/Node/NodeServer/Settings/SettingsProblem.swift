@@ -10,8 +10,6 @@ package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible
   case wrongKind(key: String, reason: String)
   /// A number is outside its range.
   case outOfRange(key: String, value: Int, range: ClosedRange<Int>)
-  /// A setting of an earlier release is not 0. `by`: the test program and option that replace it.
-  case replaced(key: String, value: Int, by: String)
   /// A required setting is missing.
   case missing(key: String)
   /// A member entry is not `id=host:port`.
@@ -39,9 +37,6 @@ package enum SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible
     case .wrongKind(let key, let reason): "\(key): \(reason)"
     case .outOfRange(let key, let value, let range):
       "\(key) is \(value); it must be \(range.lowerBound) to \(range.upperBound)"
-    case .replaced(let key, let value, let program):
-      "\(key) is \(value), but syncpayd cannot simulate a wrong clock. Set it to 0 or "
-        + "remove it, and run \(program)=\(value) instead (tools/build.sh syncpayd-wrong-clock)"
     case .missing(let key): "\(key) must be set"
     case .malformedMember(let text): "cluster.members: \"\(text)\" is not id=host:port"
     case .malformedKey(let text):

@@ -46,6 +46,7 @@ extension NodeSettings {
     let address = HostPort(host: httpHost, port: self[.httpPort])
     identity.exposure.publicAddress = address.isLoopback ? nil : "\(address)"
     identity.exposure.needsCredentials = authentication == .required || httpTLS?.authorities != nil
+    identity.exposure.authentication = authentication?.rawValue ?? ""
     identity.exposure.hasPlainClients = httpTLS == nil || isHTTPInsecure
     identity.exposure.hasPlainPeers = isPeerInsecure
     identity.requestPaymentsMax = self[.httpBatchEventsMax]
@@ -58,19 +59,22 @@ extension NodeSettings {
     var administration = http
     administration.socketPath = adminSocket
     administration.access = ListenerAccess(servesPayments: false, isLocal: true)
+    administration.accessWithPrincipals = nil
     return administration
+  }
+
+  private func access(with mode: AuthenticationMode) -> ListenerAccess {
+    // With rules for principals, those with the right role may change the cluster from anywhere.
+    guard mode != .required else { return ListenerAccess() }
+    return ListenerAccess(
+      servesAdministration: adminSocket == nil, needsCertificate: httpTLS?.authorities != nil,
+      hostNames: [httpHost, clientAddress.host] + hostNames)
   }
 
   var http: HTTPServerConfiguration {
     var http = HTTPServerConfiguration()
-    http.access = ListenerAccess(
-      // With rules for principals, those with the right role may change the cluster from anywhere.
-      servesAdministration: adminSocket == nil || authentication == .required,
-      needsCertificate: httpTLS?.authorities != nil && authentication != .required)
-    if authentication != .required {
-      http.access.addresses =
-        ([httpHost] + hostNames).map { HostPort(host: $0, port: self[.httpPort]) } + [clientAddress]
-    }
+    http.access = access(with: authentication ?? .off)
+    http.accessWithPrincipals = authentication == nil ? access(with: .required) : nil
     http.host = httpHost
     http.port = self[.httpPort]
     http.connectionsMax = self[.httpConnectionsMax]

@@ -45,7 +45,7 @@ package struct Diagnosis {
       examineIndex(node)
       examineIDs(node)
       examineClock(node)
-      examineAccess(node)
+      examineAccess(node, hasPrincipals: nodes.contains(where: \.hasPrincipals))
     }
     name = nil
     examineLedgers(nodes)
@@ -93,12 +93,6 @@ package struct Diagnosis {
   }
 
   private mutating func examineRestore(_ node: ExaminedNode) {
-    if node["restore_mark_owed"] == 1, node.refusal == nil {
-      warning(
-        .log, "it was restored, and the log has no restore mark for that",
-        "Restore or remove the other members, and then run `syncpay cluster finalize`.",
-        see: "Restores.md#restore-marks")
-    }
     if node["evidence_key_missing"] == 1 {
       problem(
         .log, "it lacks the signing key that the log names, so its signatures do not count",
@@ -208,7 +202,7 @@ package struct Diagnosis {
       warning(
         .members,
         founders.map(\.name).joined(separator: ", ")
-          + " may start a second ledger after a loss of data",
+          + " may start a second ledger after the loss of all disks",
         "Set cluster.may_found to false, and restart one node at a time.",
         see: "Maintain.md#a-node-whose-disk-is-gone")
     }
@@ -262,7 +256,7 @@ package struct Diagnosis {
     }
   }
 
-  private mutating func examineAccess(_ node: ExaminedNode) {
+  private mutating func examineAccess(_ node: ExaminedNode, hasPrincipals: Bool) {
     for (labels, end) in node.samples("tls_certificate_not_after_timestamp_seconds") {
       let days = ((end - node.now) / Self.day).rounded(.down)
       let text =
@@ -288,6 +282,15 @@ package struct Diagnosis {
       problem(
         .access, "it accepts peers without TLS", "Set peer.certificate, and remove peer.insecure.")
     }
+    if hasPrincipals, open.authentication == "off" {
+      problem(
+        .access, "it checks no API keys and no permissions, so a revoked key still pays",
+        "Set http.authentication to required.")
+    } else if open.authentication == "optional" {
+      warning(
+        .access, "it checks permissions only for requests with credentials",
+        "When all clients have keys, set http.authentication to required.")
+    }
     guard let address = open.publicAddress else { return }
     if !open.needsCredentials {
       problem(
@@ -296,6 +299,21 @@ package struct Diagnosis {
     }
     if open.hasPlainClients {
       warning(.access, "it serves other hosts without TLS", "Set http.certificate and http.key.")
+    }
+  }
+
+  private mutating func examineRules(_ nodes: [ExaminedNode]) {
+    guard let rules = nodes.map(\.lenientRules).max(by: { $0.count < $1.count }), !rules.isEmpty
+    else { return }
+    let finding: String =
+      "with " + rules.map { $0 + " = yes" }.joined(separator: " and ")
+      + ", a payment with a mistyped name or currency can create money"
+    let cure: String =
+      "Give the accounts that may be negative a floor, and run `syncpay policy safe`."
+    if nodes.contains(where: \.hasUnchosenRule) {
+      problem(.rules, finding, cure + " To keep these rules, run `syncpay policy lenient`.")
+    } else {
+      warning(.rules, finding, cure)
     }
   }
 
@@ -312,13 +330,18 @@ package struct Diagnosis {
       warning(
         .versions, "the nodes run different versions: " + versions.joined(separator: " and "),
         "Finish the upgrade.")
-    }
-    if let rules = nodes.map(\.lenientRules).max(by: { $0.count < $1.count }), !rules.isEmpty {
+    } else if nodes.contains(where: \.hasEarlierLevel) {
       warning(
-        .rules,
-        "with " + rules.map { $0 + " = yes" }.joined(separator: " and ")
-          + ", a payment with a mistyped name or currency can create money",
-        "Give the accounts that may be negative a floor, and run `syncpay policy strict`.")
+        .versions,
+        "the log has an earlier feature level, so the ledger still decides by the earlier rules",
+        "Run `syncpay cluster finalize`. Until then, a prefix in a permission matches any text for "
+          + "captures, voids and refunds, and metrics need no key.")
+    }
+    examineRules(nodes)
+    for permission in Set(nodes.flatMap(\.idlePermissions)).sorted() {
+      problem(
+        .access, "the permission \(permission) covers no account",
+        "A prefix matches whole parts between slashes. Replace it with `syncpay access set`.")
     }
     let cure = "Run `syncpay backup --incremental DIRECTORY` every hour."
     let last = nodes.compactMap { $0["backup_last_success_timestamp_seconds"] }.max() ?? 0

@@ -6,6 +6,8 @@ package struct ExaminedNode: Sendable {
     package var publicAddress: String?
     /// Whether clients need a key, a token or a certificate.
     package var needsCredentials = false
+    /// The setting `http.authentication`.
+    package var authentication: String = ""
     /// Whether the node accepts clients without TLS.
     package var hasPlainClients = true
     /// Whether the node accepts peers of other hosts without TLS.
@@ -38,8 +40,16 @@ package struct ExaminedNode: Sendable {
   package var timeServers: [String] = []
   /// Who can reach the node, or nil if it does not show its settings.
   package var exposure: Exposure?
+  /// Whether the log's feature level is below that of the node.
+  package var hasEarlierLevel: Bool = false
+  /// Whether the ledger has principals.
+  package var hasPrincipals: Bool = false
+  /// The permissions that were written for a prefix of any text, and cover no account.
+  package var idlePermissions: [String] = []
   /// The names of the rules whose current values let a mistake create money.
   package var lenientRules: [String] = []
+  /// Whether one of those rules has its value only because nobody has set it.
+  package var hasUnchosenRule: Bool = false
   /// How many committed batches the node lacks, if it has applied none while it was watched.
   package var unappliedCount: Int?
   /// The samples of the node's metrics, by their names with their labels.

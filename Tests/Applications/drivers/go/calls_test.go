@@ -64,6 +64,7 @@ func TestAmountsStayExact(t *testing.T) {
 	same(t, "0.02 0.02 0.06", parts[0].(s.Payment).Amount, parts[1].(s.Payment).Amount, parts[2].(s.Payment).Amount)
 	for _, result := range connect(nil).SendAll(
 		t.Context(), s.Operation{}, s.WithID(" ", pay("a", "b", "1")), s.New(nil), s.New(pay("a\xff", "b", "1")),
+		s.New(s.Refund{Payment: "p"}), s.New(s.Group{Members: []s.Request{s.Capture{Hold: "h"}}}),
 		s.New(s.Refund{Payment: "p", Amount: s.NoLimit}), s.New(s.Group{Members: []s.Request{(*s.Hold)(nil)}}),
 		s.New(s.Group{Members: []s.Request{s.Void{Hold: "h", Metadata: s.Metadata{"\xfc": "a"}}}}),
 		s.WithID("\xfc", pay("a", "b", "1")),

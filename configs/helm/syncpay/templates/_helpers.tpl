@@ -27,6 +27,10 @@ app.kubernetes.io/component: node
 {{ .Values.tls.secretName | default (printf "%s-tls" (include "syncpay.name" .)) }}
 {{- end -}}
 
+{{- define "syncpay.metricsSecret" -}}
+{{ (.Values.metrics).secretName | default (printf "%s-metrics" (include "syncpay.name" .)) }}
+{{- end -}}
+
 {{- define "syncpay.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

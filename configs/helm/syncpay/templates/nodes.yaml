@@ -86,6 +86,7 @@ spec:
                 install -m 400 /secret/$node$end /etc/syncpay/tls/node$end
               done
               install -m 400 /secret/peer-ca.crt /secret/client-ca.crt /etc/syncpay/tls
+              [ ! -e /secret/operator.hash ] || install -m 400 /secret/operator.hash /etc/syncpay/tls
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           volumeMounts:
@@ -102,6 +103,7 @@ spec:
               trap exit TERM
               while . /pods/$POD && $paused; do sleep 1; done
               export SYNCPAY_CLUSTER_MAY_FOUND=${SYNCPAY_CLUSTER_MAY_FOUND:-$may_found}
+              export SYNCPAY_CLUSTER_FIRST_KEY=${SYNCPAY_CLUSTER_FIRST_KEY:-$(cat /etc/syncpay/tls/operator.hash 2>/dev/null || true)}
               # Flags for one start, such as --vouch-for-log.
               once=$(cat /var/lib/syncpay/once 2>/dev/null || true)
               rm -f /var/lib/syncpay/once
@@ -114,7 +116,7 @@ spec:
             {{- include "syncpay.bucketEnv" . | nindent 12 }}
             {{- end }}
             {{- $tls := "/etc/syncpay/tls/" }}
-            {{- $settings := dict "cluster.name" .Values.clusterName "cluster.bind_host" "0.0.0.0" "http.authentication" "required" }}
+            {{- $settings := dict "cluster.name" .Values.clusterName "cluster.bind_host" "0.0.0.0" "cluster.first_rules" "strict" "http.authentication" "required" }}
             {{- range $key, $file := dict "peer.certificate" "node.crt" "peer.key" "node.key" "peer.ca" "peer-ca.crt" "http.certificate" "node-http.crt" "http.key" "node-http.key" }}
             {{- $_ := set $settings $key (print $tls $file) }}
             {{- end }}

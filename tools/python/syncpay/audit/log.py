@@ -76,6 +76,18 @@ class Place:
         found = self.files.get_file_info(fs.FileSelector(self.path, allow_not_found=True))
         return {one.base_name: one.size or 0 for one in found if one.type != fs.FileType.Directory}
 
+    def mode_of_copies(self) -> int:
+        """The mode for files with data of this segment: at most 0640, and no more open than it."""
+        paths = [self.path, os.path.dirname(self.path), os.path.dirname(os.path.dirname(self.path))]
+        is_private = self.is_local and any(not os.stat(path).st_mode & 0o040 for path in paths)
+        return 0o600 if is_private else 0o640
+
+    def create(self, mode: int) -> None:
+        """Makes the file's directory. A local file begins empty, with at most this mode."""
+        self.files.create_dir(self.path.rpartition("/")[0])
+        if self.is_local:
+            os.close(os.open(self.path, os.O_WRONLY | os.O_CREAT, mode))
+
     def fetch(self, directory: str) -> str:
         """A path for `syncpay-audit` with this file's name and content."""
         if self.is_for_program:

@@ -26,10 +26,10 @@ ROW_GROUP = 122_880
 class DayFile:
     """The rows of one table, one day and one segment."""
 
-    def __init__(self, out: Place, name: str, schema: Any) -> None:
+    def __init__(self, out: Place, name: str, schema: Any, mode: int) -> None:
         self.name, self.file, self.count = name, out / name, 0
         self.waiting: list[Any] = []
-        out.files.create_dir(self.file.path.rpartition("/")[0])
+        self.file.create(mode)
         self.writer = pq.ParquetWriter(
             self.file.path, schema, filesystem=out.files, compression="zstd"
         )
@@ -78,12 +78,12 @@ def write_segment(segment: Segment, program: str, through: int, out: Place) -> l
         for day, rows in _by_day(batch.replace_schema_metadata(None)):
             name = f"{table}/day={day}/seg-{segment.first_index:020}.parquet"
             if name not in files:
-                files[name] = DayFile(out, name, rows.schema)
+                files[name] = DayFile(out, name, rows.schema, segment.file.mode_of_copies())
             files[name].add(rows)
     return [file.finish() for file in files.values()]
 
 
-def write_manifest(out: Place, files: list[Json], end: Json) -> int:
+def write_manifest(log: Log, out: Place, files: list[Json], end: Json) -> int:
     """Ties the files to the signed checkpoint `end`. Returns the number of entries."""
     count = sum(int(file["rows"]) for file in files if file["file"].startswith("entries/"))
     manifest = {
@@ -91,7 +91,7 @@ def write_manifest(out: Place, files: list[Json], end: Json) -> int:
         "entries": count, "after_index": 0, "last_index": end["index"],
         "last_sequence": end["sequence"], "checkpoint": end["text"],
     }  # fmt: skip
-    out.files.create_dir(out.path)
+    (out / "manifest.json").create(log.segments[0].file.mode_of_copies())
     with out.files.open_output_stream((out / "manifest.json").path) as file:
         file.write(json.dumps(manifest, indent=1).encode() + b"\n")
     return count
@@ -135,7 +135,7 @@ def export(directory: str, output: str, program: str, options: Sequence[str]) ->
                 files += written
                 if sys.stderr.isatty():
                     print(f"\r{done} of {len(segments)} segments\r", end="", file=sys.stderr)
-        count = write_manifest(partial, files, end)
+        count = write_manifest(log, partial, files, end)
         os.rename(partial.path, output)
     finally:
         shutil.rmtree(partial.path, ignore_errors=True)

@@ -143,7 +143,7 @@ def _run(
         report, lines = reports.ledger(verdict, joined)
         return (report, lines), 0 if report["balanced"] else 1
     end = log.signed_end()
-    count = write_manifest(out, jobs.export(spark, log, through, out), end)
+    count = write_manifest(log, out, jobs.export(spark, log, through, out), end)
     report = {"entries": count, "last_index": through, "last_sequence": end["sequence"]}
     return (report, [exported(given.output, count, end)]), 0
 

@@ -101,7 +101,7 @@ struct StatementCells {
     if dates == [nil, nil], line.label == .plain, row[columns.places[.date]].isEmpty {
       // A bank gives a purchase its own date at once, and the posting date when it books it.
       let isMade: Bool = columns.texts.contains {
-        columns.isDate($0) && WrittenDate.earliest(row[$0]) != nil
+        columns.isDate($0) && WrittenDate.isDate(row[$0])
       }
       if isMade || words.states("", as: .unbooked) == true { line.isPending = true }
     }

@@ -116,9 +116,8 @@ struct StatementColumns {
 
   /// Returns a line as a header, or as the first row if options give the columns by number. Returns
   /// nil unless it has a date and an amount.
-  static func named(by line: [UInt8], separators: [UInt8], _ options: BankFileOptions) -> Self? {
-    let all = separators.map { (separator: $0, cells: CSVRecord(line, separator: $0).cells) }
-    for (separator, cells) in all where (2...1000).contains(cells.count) {
+  static func named(by line: HeaderLine, _ options: BankFileOptions) -> Self? {
+    for (separator, cells) in line.splits where (2...1000).contains(cells.count) {
       let named = Self(cells, separator, options)
       guard named.isComplete else { continue }
       let isRow = [.date, .valueDate].compactMap { named.places[$0] }.contains {

@@ -60,17 +60,14 @@ struct StatementRows {
         "the order of the file's rows cannot be determined, so no balances are taken from it.")
       running = RunningBalance([])
     }
-    let entries: [RunningBalance.Row] = (isNewestFirst ? rows.reversed() : rows).filter {
-      $0.amount != .zero
+    let sorted: [RunningBalance.Row] = isNewestFirst ? rows.reversed() : rows
+    let oldest = Set(sorted.prefix { read.opening ?? $0.balance == nil }.map(\.line))
+    let newest = Set(sorted.reversed().prefix { read.closing ?? $0.balance == nil }.map(\.line))
+    for (place, entry) in statement.entries.enumerated() {
+      statement.entries[place].isBeforeBalances = oldest.contains(entry.line)
+      statement.entries[place].isAfterBalances = newest.contains(entry.line)
     }
-    let newest: Set<Int> = Set(entries.drop { $0.balance != nil }.map(\.line))
-    if read.closing == nil, (1..<max(entries.count, 1)).contains(newest.count),
-      (isNewestFirst ? rows.first : rows.last)?.balance == nil,
-      entries.suffix(newest.count).allSatisfy({ $0.balance == nil })
-    {
-      for place in statement.entries.indices where newest.contains(statement.entries[place].line) {
-        statement.entries[place].mayBePending = true
-      }
+    if !newest.isEmpty, running.closing != nil {
       statement.notes.append("its newest rows have no balance, so they may be pending.")
     }
     statement.opening = read.opening ?? running.opening

@@ -15,45 +15,29 @@ struct StatementTable {
   private var headers: [(line: Int, place: Int)] = []
 
   static func read(_ text: inout TextSource, into files: inout StatementFiles) throws(FileFault) {
-    var separators = CSVHeader.separators
-    var titles = [CSVHeader.Text]()
-    while text.line <= CSVHeader.lineCountMax, case let line = text.line,
-      var whole = try text.nextLine()
-    {
-      if whole.count == 5, whole.text.lowercased().hasPrefix("sep=") { separators = [whole[4]] }
-      // A spreadsheet puts quotes around a title that contains a line break.
-      while whole.count(where: { $0 == 0x22 }) % 2 == 1, text.line < line + 4,
-        separators.contains(where: { CSVRecord(whole, separator: $0).isOpen }),
-        let more = try text.nextLine()
-      {
-        whole += [0x0a] + more
-      }
-      if let columns = StatementColumns.named(by: whole, separators: separators, files.options) {
-        var table = Self(columns: columns)
-        try table.readRows(&text, first: (line, whole), &files)
-        try table.requireNoEntry(in: titles)
-        try table.requireOneAccount(files.accountNumbers)
-        let read = try TableReader(table.rows, headers: table.headers, columns, files.options)
-          .read()
-        for var statement in read.statements {
-          for place in statement.entries.indices where !read.areSignsKnown {
-            statement.entries[place].unconfirmedFile = files.layouts.count
-          }
-          try files.add(statement)
-        }
-        return files.layouts.append(read.layout)
-      }
-      if !whole.allSatisfy(\.isBlank) { titles.append((line, whole)) }
+    let options: BankFileOptions = files.options
+    let search = try HeaderSearch(in: &text) { StatementColumns.named(by: $0, options) }
+    guard let (columns, first) = search.found else {
+      guard let first = search.titles.first?.text else { return }
+      throw FileFault(
+        "\(first.shown) is not the start of a camt, MT940, BAI2 or OFX file, and no CSV "
+          + "header names a date and an amount. Name the columns like --column date=Day --column "
+          + "amount=Sum, or by their numbers.")
     }
-    guard let first = titles.first?.text else { return }
-    throw FileFault(
-      "\(first.shown) is not the start of a camt, MT940, BAI2 or OFX file, and no CSV "
-        + "header names a date and an amount. Name the columns like --column date=Day --column "
-        + "amount=Sum, or by their numbers.")
+    var table = Self(columns: columns)
+    try table.readRows(&text, first: first, &files)
+    try table.requireNoEntry(in: search.titles)
+    try table.requireOneAccount(files.accountNumbers)
+    let read = try TableReader(table.rows, headers: table.headers, columns, options).read()
+    for var statement in read.statements {
+      statement.areSignsStated = options.statesSigns
+      try files.add(statement)
+    }
+    files.layouts.append(read.layout)
   }
 
   private mutating func readRows(
-    _ text: inout TextSource, first: (line: Int, text: [UInt8]), _ files: inout StatementFiles
+    _ text: inout TextSource, first: HeaderLine, _ files: inout StatementFiles
   ) throws(FileFault) {
     let missing = StatementField.allCases.first {
       files.options.columns[$0] != nil && columns.places[$0] == nil && $0 != .amount
@@ -64,12 +48,9 @@ struct StatementTable {
         "none of the columns is the one that --column names for \(missing.rawValue).")
     }
     headers = [(first.line, 0)]
-    var pending = columns.titles.isEmpty ? first.text : nil
+    if columns.titles.isEmpty { text.putBack(first) }
     let header = CSVRecord(first.text, separator: columns.separator).cells.map(\.bytes.bankValue)
-    while case let line = pending == nil ? text.line : first.line,
-      var whole = pending == nil ? try text.nextLine() : exchange(&pending, with: nil)
-    {
-      let record = try CSVRecord(&whole, separator: columns.separator, line: line, rest: &text)
+    while let (line, whole, record) = try text.nextRecord(separator: columns.separator) {
       let row = Row(line: line, cells: record.cells.map(\.bytes.bankValue))
       guard row.cells.contains(where: { !$0.isEmpty }) else { continue }
       if row.cells == header, !columns.titles.isEmpty {
@@ -86,7 +67,7 @@ struct StatementTable {
       let isDated = (row[columns.places[.date]] + row[columns.places[.valueDate]]).contains(
         where: \.isDigit)
       if !isDated,
-        StatementColumns.named(by: whole, separators: CSVHeader.separators, files.options)
+        StatementColumns.named(by: HeaderLine(line: line, text: whole), files.options)
           != nil, !columns.titles.isEmpty,
         files.options.columns.values.allSatisfy({ Int($0) == nil })
       {
@@ -135,15 +116,16 @@ struct StatementTable {
   }
 
   /// The lines above the header are not read. Sorting in a spreadsheet can move entries there.
-  private func requireNoEntry(in titles: [CSVHeader.Text]) throws(FileFault) {
-    for (line, text) in titles {
-      let cells: [Cell] = CSVRecord(text, separator: columns.separator).cells
-      let row = Row(line: line, cells: cells.map(\.bytes.bankValue))
-      guard cells.count == columns.count, WrittenDate.earliest(row[columns.places[.date]]) != nil,
+  private func requireNoEntry(in titles: [HeaderLine]) throws(FileFault) {
+    for title in titles {
+      let cells: [Cell] = CSVRecord(title.text, separator: columns.separator).cells
+      let row = Row(line: title.line, cells: cells.map(\.bytes.bankValue))
+      guard cells.count == columns.count, WrittenDate.isDate(row[columns.places[.date]]),
         [.amount, .debit, .credit].contains(where: { AmountText(row[columns.places[$0]]) != nil })
       else { continue }
       throw FileFault(
-        line: line, "\(text.shown) looks like an entry, but is above the header. Move it below."
+        line: title.line,
+        "\(title.text.shown) looks like an entry, but is above the header. Move it below."
       )
     }
   }

@@ -40,34 +40,26 @@ struct TableReader {
   }
 
   /// Returns the statements, and options that state how they were read.
-  func read() throws(FileFault) -> (
-    statements: [ReadStatement], layout: BankFileOptions, areSignsKnown: Bool
-  ) {
+  func read() throws(FileFault) -> (statements: [ReadStatement], layout: BankFileOptions) {
     var reading: Questions.Reading = try questions.decide(
       rowCount: lines.count,
       hasBalances: lines.contains { $0.balance != nil || $0.label != .plain }, read: read)
     if !reading.isConfirmed, let note = signs.note(reading.answers) {
       reading.statements[0].notes.append(note)
     }
-    let areSignsKnown: Bool = signs.areKnown(in: lines, reading)
     var layout: BankFileOptions = options
     columns.state(in: &layout)
     cells.state(in: &layout)
     signs.state(reading.answers, in: &layout)
-    // The saved layout must not fix a choice that this file has left open.
-    if !areSignsKnown { layout.signs = nil }
-    if areSignsKnown, layout.signs == nil,
-      lines.contains(where: { $0.debit != nil || $0.credit != nil })
-    {
-      layout.signs = .amount
-    }
+    // Only the user can say that debits are negative, because a card's balance is what is owed.
+    if layout.signs == .amount { layout.signs = options.signs }
     roles.state(reading.answers, in: &layout)
     if !isCurrencyUsed(reading.answers), let name = layout.columns.removeValue(forKey: .currency) {
       layout.ignoredColumns.append(name)
     } else if case .known = isCurrencyUsed, columns.mayHaveForeignCurrency {
       layout.columns[.currency] = options.columns[.currency]
     }
-    return (reading.statements, layout, areSignsKnown)
+    return (reading.statements, layout)
   }
 
   private func read(_ answers: Questions.Answers) throws(FileFault) -> Questions.Reading {

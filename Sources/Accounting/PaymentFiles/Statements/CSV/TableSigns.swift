@@ -204,17 +204,6 @@ struct TableSigns {
     areFeesSeparate(answers) ? signed(line.fee, .fee, answers) : .zero
   }
 
-  /// Returns whether an option states the signs, or the balances confirm what the file's columns or
-  /// words say. They confirm nothing if only minus signs give the direction, because the balance of
-  /// a card is what is owed.
-  func areKnown(in lines: [TableLine], _ reading: Questions.Reading) -> Bool {
-    let hasWords: Bool =
-      isColumnUsed(reading.answers)
-      || lines.contains { $0.mayBeEntry && ($0.isMarked || $0.debit ?? $0.credit != nil) }
-    return options.signs != nil || options.words[.debit] ?? options.words[.credit] != nil
-      || reading.isConfirmed && hasWords
-  }
-
   /// Returns a warning about an assumption that no balance has confirmed.
   func note(_ answers: Questions.Answers) -> String? {
     guard options.fees == nil, areFeesSeparate(answers) else { return nil }
