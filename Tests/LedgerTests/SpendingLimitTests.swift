@@ -63,6 +63,27 @@ import Testing
     }
   }
 
+  @Test(arguments: [9, 10] as [Int64])
+  func `a clock step starts a discredited timeout again`(level: Int64) throws {
+    var pair = try pair(seed: 1, level: level)
+    let hold = "'type':'hold','sender':'a','receiver':'b','amount':5,'timeout_seconds':60"
+    let now = try day("2027-03-02").start
+    let second: Int64 = 1_000_000_000
+    let story: [(Int64, era: UInt32)] = [(now - 9 * second, 0), (now + 999 * second, 0), (now, 1)]
+    for (number, (time, era)) in story.enumerated() {
+      pair.now.reading.rawNanoseconds = time - pair.now.reading.correctionNanoseconds
+      pair.now.hybrid.era = era
+      var writer = ByteWriter()
+      try operation(hold, id: "\(number)").encode(stamp: stamp(), into: &writer)
+      try pair.apply(writer.bytes)
+      try restart(&pair)
+      try pair.compare()
+    }
+    let holds = pair.ledger.openHolds(after: nil, limit: 9) { _, _ in true }.holds
+    let seconds = holds.compactMap(\.facts.deadlineNanoseconds).map { ($0 - now) / second }
+    #expect(seconds == [51, level == 10 ? 60 : 1059, 60])
+  }
+
   /// Applies random operations across periods, restarts and wrong clocks.
   private func world(seed: UInt64, level: Int64 = 9) throws -> LedgerAndModel {
     var pair = try pair(seed: seed, level: level)

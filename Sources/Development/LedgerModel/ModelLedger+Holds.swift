@@ -51,6 +51,14 @@ extension ModelLedger {
     }
   }
 
+  /// After a clock step, no timeout has started in the future.
+  mutating func restartTimeouts(after step: Stamp) {
+    let now: Int64 = clock?.latestNanoseconds ?? step.correctedNanoseconds
+    for id in openHolds where steps[id]?.start?.latestNanoseconds ?? now > now {
+      steps[id]?.start = clock
+    }
+  }
+
   /// Undoes the changes of the current operation.
   mutating func takeBack() {
     for change in undo.reversed() {

@@ -22,6 +22,7 @@ extension ModelLedger {
     today = Day(at: stamp.correctedNanoseconds).number
     guard stamp.hybrid.era > era else { return }
     era = stamp.hybrid.era
+    if featureLevel >= 10 { restartTimeouts(after: stamp) }
     for (key, account) in accounts {
       for (place, old) in account.spending.enumerated() {
         accounts[key]?.spending[place].period = min(

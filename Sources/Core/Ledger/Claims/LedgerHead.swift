@@ -9,7 +9,9 @@ package struct LedgerHead: Sendable {
   let cluster: ClusterFacts
   let currencies: CurrencyFacts
   let counts: LedgerCounts
-  let movementCount, accountCount, openHoldCount, unstartedCount: UInt64
+  let movementCount, accountCount: UInt64
+  var openHoldCount: UInt64
+  let unstartedCount: UInt64
   let outcomes: MerkleFrontier
 
   /// The head's parts with their names, each in one canonical form.

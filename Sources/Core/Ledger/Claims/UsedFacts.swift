@@ -21,7 +21,7 @@ struct UsedFacts: Sendable {
     var payment: StatedPayment?
   }
 
-  let head: LedgerHead
+  var head: LedgerHead
   /// By account, whether it is in ``accounts``. The segment has opened all further accounts.
   var isUsed: [Bool]
   var accounts: [(number: Int, opening: AccountState)] = []
@@ -51,6 +51,15 @@ extension LedgerState {
     var used = UsedFacts(head: head, isUsed: Array(repeating: false, count: accounts.count))
     // Any batch may start the timeouts of these holds.
     for hold in steps.unstartedHolds { noteSteps(of: hold.sequence, in: &used) }
+    self.used = used
+  }
+
+  /// Notes all open holds, because a clock step may change any of their deadlines. Claims that lack
+  /// one then open with too few, so they do not join the segment before.
+  mutating func noteOpenHolds() {
+    guard var used = used.take() else { return }
+    for hold in steps.openHolds { noteSteps(of: hold.id.sequence, in: &used) }
+    used.head.openHoldCount -= UInt64(exchange(&hidden.openHoldCount, with: 0))
     self.used = used
   }
 

@@ -105,6 +105,11 @@ extension LedgerState {
       cluster.policy[.featureLevel] >= FeatureLevel.spendingLimits
     {
       cluster.eras.begin(stamp.hybrid.era, on: batchTime.day)
+      if cluster.hasSafeDefaults {
+        noteOpenHolds()
+        let now: Int64 = batchTime.proven?.latest ?? batchTime.corrected
+        steps.restartTimeouts(after: now, isProven: isTrusted)
+      }
     }
     if isTrusted { steps.startTimeouts(at: stamp.latestNanoseconds) }
   }

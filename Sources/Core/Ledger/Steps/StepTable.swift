@@ -257,6 +257,27 @@ struct StepTable: Sendable {
     unstarted = []
   }
 
+  /// All open holds, the oldest first.
+  var openHolds: [StepFacts] {
+    var holds: [StepFacts] = []
+    _ = visitOpenHolds(after: StepID(rawValue: 0), visitedCountMax: .max) { hold in
+      holds.append(hold)
+      return true
+    }
+    return holds
+  }
+
+  /// Starts those timeouts again that have started after `now`, which a clock step has discredited.
+  /// Unless `now` is proven, they wait for a time that is.
+  mutating func restartTimeouts(after now: Int64, isProven: Bool) {
+    for var hold in openHolds {
+      let timeout: Int64 = Int64(hold.timeoutSeconds) * 1_000_000_000
+      guard let deadline = hold.deadlineNanoseconds, deadline.minus(timeout) > now else { continue }
+      hold.replaceTimeout(hold.timeoutSeconds, at: isProven ? now : nil)
+      set(hold)
+    }
+  }
+
   /// The earliest deadline of an open hold, after ``tidy()``.
   var nextDeadline: Int64? { deadlines.first?.nanoseconds }
 
