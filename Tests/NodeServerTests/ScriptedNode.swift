@@ -96,7 +96,7 @@ struct ScriptedNode: PaymentResource, LedgerResource, StatusResource, Administra
 
   func confirmReads() async throws(ReadProblem) { if let confirmation { throw confirmation } }
 
-  func administer(_ request: OperatorRequest) async -> OperatorResult {
+  func administer(_ request: OperatorRequest, by principal: String) async -> OperatorResult {
     if let shortfall { return .notUpgraded(shortfall) }
     return refusal.map { .refused($0) } ?? .done(LogIndex(77))
   }

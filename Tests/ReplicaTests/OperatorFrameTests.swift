@@ -51,7 +51,7 @@ import Testing
   @Test func `operators' requests and results survive encoding and decoding`() throws {
     for request in Self.requests {
       let message = try Self.decode(Self.frame(.operatorRequest(context: 7, request)))
-      guard case .operatorRequest(7, request) = message else {
+      guard case .operatorRequest(7, request, "") = message else {
         Issue.record("\(request) became \(message)")
         continue
       }

@@ -172,7 +172,8 @@ extension Replica {
     guard tick >= held.askTick, let needed = held.lowestLevel else { return }
     // The request or its response may be lost.
     held.askTick = tick + configuration.resendTicks
-    administer(.raiseLevel(to: needed), for: .held(level: needed), reading: reading, into: &effects)
+    administer(
+      .raiseLevel(to: needed), by: "", for: .held(level: needed), reading: reading, into: &effects)
   }
 
   /// The number of ticks after which a leader that was not ready is asked for a level again.

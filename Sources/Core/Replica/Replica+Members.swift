@@ -8,14 +8,14 @@ import SegmentLog
 extension Replica {
   /// Processes a request that was made on this node.
   mutating func administer(
-    _ request: OperatorRequest, for asker: PendingOperatorRequests.Asker, reading: ClockReading,
-    into effects: inout [ReplicaEffect]
+    _ request: OperatorRequest, by principal: String, for asker: PendingOperatorRequests.Asker,
+    reading: ClockReading, into effects: inout [ReplicaEffect]
   ) {
     guard !operatorRequests.isFull else {
       return answer(asker, .refused(.notReady), into: &effects)
     }
     if raft.role == .leader {
-      return carryOut(request, for: asker, reading: reading, into: &effects)
+      return carryOut(request, by: principal, for: asker, reading: reading, into: &effects)
     }
     guard let leader = raft.leader else {
       return answer(asker, .refused(.noLeader), into: &effects)
@@ -28,13 +28,14 @@ extension Replica {
     let context = operatorRequests.nextContext()
     let removal = PendingOperatorRequests.Removal(request, from: raft.membership)
     operatorRequests.add(asker, .leader(leader, context: context, removal), tick: tick)
-    effects.append(.send(.operatorRequest(context: context, request), to: leader))
+    let named: String = logLevel >= FeatureLevel.safeDefaults ? principal : ""
+    effects.append(.send(.operatorRequest(context: context, request, by: named), to: leader))
   }
 
   /// Processes an operator's request that another node passed on.
   mutating func administer(
-    _ request: OperatorRequest, context: UInt64, from peer: NodeID, reading: ClockReading,
-    into effects: inout [ReplicaEffect]
+    _ request: OperatorRequest, by principal: String, context: UInt64, from peer: NodeID,
+    reading: ClockReading, into effects: inout [ReplicaEffect]
   ) {
     let asker = PendingOperatorRequests.Asker.there(peer, context: context)
     guard raft.role == .leader, !operatorRequests.isFull else {
@@ -43,7 +44,7 @@ extension Replica {
     if case .rotateKey(let node, _, _) = request, node != peer {
       return answer(asker, .refused(.otherMember), into: &effects)
     }
-    carryOut(request, for: asker, reading: reading, into: &effects)
+    carryOut(request, by: principal, for: asker, reading: reading, into: &effects)
   }
 
   /// Processes the leader's answer to a request that this node passed on.
@@ -65,8 +66,8 @@ extension Replica {
 
   /// On the leader: writes the event for a request.
   private mutating func carryOut(
-    _ request: OperatorRequest, for asker: PendingOperatorRequests.Asker, reading: ClockReading,
-    into effects: inout [ReplicaEffect]
+    _ request: OperatorRequest, by principal: String, for asker: PendingOperatorRequests.Asker,
+    reading: ClockReading, into effects: inout [ReplicaEffect]
   ) {
     guard isRouteKnown, !raft.isTransferring, raft.last.index == raft.commit || canPropose else {
       return answer(asker, .refused(.notReady), into: &effects)
@@ -84,6 +85,11 @@ extension Replica {
         raise(to: needed, reading: reading, into: &effects)
         // Its stamp must be later than the batch with the level.
         planned = try event(for: request, reading)
+      }
+      // The principal alone is no reason to raise the level.
+      if logLevel >= FeatureLevel.safeDefaults, !principal.isEmpty {
+        planned = planned?.requested(by: principal)
+        if case .membership(let change) = planned, !change.isWellFormed { throw .malformed }
       }
       let entry = planned.map { propose($0, reading: reading, into: &effects) } ?? raft.last
       let stage: PendingOperatorRequests.Stage

@@ -258,8 +258,8 @@ package struct Replica {
       recordCommit(into: &effects)
     case .submit(let submissions):
       for submission in submissions { submit(submission, into: &effects) }
-    case .administer(let request, let token):
-      administer(request, for: .here(token: token), reading: reading, into: &effects)
+    case .administer(let request, let token, let principal):
+      administer(request, by: principal, for: .here(token: token), reading: reading, into: &effects)
     case .read(let token): read(token: token, into: &effects)
     case .report(let drift, let sources):
       report(driftPartsPerBillion: drift, sources: sources, reading: reading, into: &effects)
@@ -411,8 +411,9 @@ package struct Replica {
       // Only the leader knows whether it logs a payment. After a change of leaders the payment is
       // sent again.
       if peer == raft.leader { refuse(refusal, into: &effects) }
-    case .operatorRequest(let context, let request):
-      administer(request, context: context, from: peer, reading: reading, into: &effects)
+    case .operatorRequest(let context, let request, let principal):
+      administer(
+        request, by: principal, context: context, from: peer, reading: reading, into: &effects)
     case .operatorResponse(let context, let result):
       receive(result, from: peer, context: context, into: &effects)
     case .digest(let index, let digest):

@@ -13,8 +13,9 @@ package enum ReplicaInput: Sendable {
   /// A client of this node requests a linearizable read. The result is
   /// ``ReplicaEffect/answerRead(_:)``.
   case read(token: UInt64)
-  /// An operator sends a request. The result is ``ReplicaEffect/answerOperator(_:)``.
-  case administer(OperatorRequest, token: UInt64)
+  /// An operator sends a request, as the principal `by` unless that is empty. The result is
+  /// ``ReplicaEffect/answerOperator(_:)``.
+  case administer(OperatorRequest, token: UInt64, by: String = "")
   /// This node's clock report, to be logged.
   case report(driftPartsPerBillion: Int64, sources: [ClockSourceReport])
   /// A beacon is due: this node has stamped nothing for a while, but other nodes have.

@@ -155,7 +155,7 @@ enum BodyFuzzing {
     let frame = PeerFrameFuzzing.encoded(.operatorRequest(context: 1, request))
     var opener = BatchOpener()
     guard
-      case .operatorRequest(1, let again)? = try? PeerFrame.decode(
+      case .operatorRequest(1, let again, _)? = try? PeerFrame.decode(
         frame.span.bytes, opener: &opener)
     else { preconditionFailure("an operator request can be forwarded to the leader") }
     precondition(again == request, "forwarding preserves the operator request")

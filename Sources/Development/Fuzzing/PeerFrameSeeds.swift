@@ -123,6 +123,7 @@ enum PeerFrameSeeds {
       .raiseLevel(to: nil), .raiseLevel(to: 3),
     ]
     return requests.map { .operatorRequest(context: 7, $0) } + [
+      .operatorRequest(context: 7, .setPolicy(.overdraft, to: 1), by: "alice"),
       .operatorResponse(context: 7, .done(LogIndex(9))),
       .operatorResponse(context: 7, .refused(.behind)),
       .operatorResponse(

@@ -120,8 +120,10 @@ package struct ReplicaDriver<Environment: HostEnvironment>: ~Copyable {
   package mutating func writeBeacon() { step(.beacon) }
 
   /// Handles an operator's request. `token` identifies it in the answer.
-  package mutating func administer(_ request: OperatorRequest, token: UInt64) {
-    step(.administer(request, token: token))
+  package mutating func administer(
+    _ request: OperatorRequest, token: UInt64, by principal: String = ""
+  ) {
+    step(.administer(request, token: token, by: principal))
   }
 
   /// Replaces the private keys with which this node signs checkpoints.

@@ -6,7 +6,7 @@ package import LedgerRecords
 /// The conditions by which `timeline` and `find` choose events. All must be met.
 package struct EventFilter: Sendable {
   package var id: TransactionID?
-  /// Who sent an operation, or asked for a change of permissions.
+  /// Who sent an operation, or asked for a change of the cluster.
   package var principal: String?
   /// The node that received the event.
   package var node: NodeID?
@@ -20,10 +20,7 @@ package struct EventFilter: Sendable {
     if let node, (try? record.stamp(in: records))?.node != node { return false }
     guard id != nil || principal != nil else { return true }
     guard let client = try? ClientRecord(record, in: records) else {
-      guard id == nil, case .access(let change)? = try? LogEvent(record, in: records) else {
-        return false
-      }
-      return change.requester == principal
+      return id == nil && (try? record.content(in: records))?.requester == principal
     }
     return id.map { client.has($0, in: records) } ?? true
       && (principal == nil || client.principal(in: records) == principal)

@@ -33,8 +33,9 @@ public enum FeatureLevel {
   package static let rejectionHints: Int64 = 9
   /// The level from which `"all"` never stops at a limit, a forced capture of the rest takes its
   /// hold first, a change of state needs `lift` to weaken a stricter one, the ledger records which
-  /// accounts were never opened, an ``OperationScope`` matches whole parts of names, and metrics
-  /// need a role.
+  /// accounts were never opened, an ``OperationScope`` matches whole parts of names, metrics
+  /// need a role, a clock step restarts discredited timeouts, and changes of rules and members
+  /// record their principal.
   package static let safeDefaults: Int64 = 10
 }
 

@@ -156,12 +156,9 @@ extension AccessChange: EventContent {
     cluster.changeAccess(action)
   }
 
-  package var text: String { "(\(words))" }
+  package var text: String { "(\(attributed(words)))" }
 
-  package func write(to json: inout JSONWriter) {
-    json.key("change")
-    json.string(words)
-  }
+  package func write(to json: inout JSONWriter) { write(change: words, to: &json) }
 
   private var words: String {
     let change =
@@ -173,7 +170,7 @@ extension AccessChange: EventContent {
       case .addKey(let key): "API key \(APIKey.text(ofID: key.id)) for \(key.principal)"
       case .removeKey(let id): "API key \(APIKey.text(ofID: id)) revoked"
       }
-    return "access: \(change)" + (requester.isEmpty ? "" : ", by \(requester)")
+    return "access: \(change)"
   }
 
   package static func samples(_ stamp: Stamp) -> [AccessChange] {

@@ -27,6 +27,8 @@ package protocol EventContent: Hashable, Sendable, FeatureGated {
 
   /// The node that accepted or wrote the event, and when.
   var stamp: Stamp { get }
+  /// The principal who requested a change of the cluster, or empty if none is recorded.
+  var requester: String { get }
   /// Appends the event's record in its one canonical encoding.
   func encode(into writer: inout ByteWriter)
   /// A short description for people; in parentheses unless it begins with a transaction id.
@@ -48,6 +50,8 @@ extension EventContent {
   package var featureLevel: Int64 { Self.kind.featureLevel }
   /// ``name``.
   package var jsonKind: String { Self.name }
+  /// Empty: only changes of the cluster have one.
+  package var requester: String { "" }
   /// Writes no members.
   package func write(to json: inout JSONWriter) {}
   /// Changes nothing.

@@ -8,11 +8,14 @@ package import PlainText
 /// | --- | --- |
 /// | stamp | `Stamp`, of the leader |
 /// | target | u16 node number, 0: the node with the longest log |
+/// | by | ``Requester``; only if there is one |
 public struct LeadershipTransfer: Hashable, Sendable {
   /// The leader that received the request, and when.
   public var stamp: Stamp
   /// The requested new leader; nil means the node with the longest log.
   public var target: NodeID?
+  /// The principal who requested it, or empty if none is recorded.
+  public var requester: String = ""
 
   /// A request from its parts.
   public init(stamp: Stamp, target: NodeID?) {
@@ -26,6 +29,7 @@ public struct LeadershipTransfer: Hashable, Sendable {
     writer.record(.leadership) { writer in
       stamp.encode(into: &writer)
       writer.integer(target?.rawValue ?? 0)
+      Requester.encode(requester, into: &writer)
     }
   }
 
@@ -35,6 +39,7 @@ public struct LeadershipTransfer: Hashable, Sendable {
     stamp = try Stamp(from: &reader, in: bytes)
     let number = try reader.integer(UInt16.self, in: bytes)
     target = number == 0 ? nil : NodeID(number)
+    requester = try Requester.read(from: &reader, in: bytes)
     guard reader.isAtEnd else { throw .invalidField("leadership.end", offset: reader.offset) }
   }
 }
@@ -43,13 +48,11 @@ extension LeadershipTransfer: EventContent {
   package static var kind: EventKind { .leadership }
   package static var name: String { "leadership" }
   package static var writer: EventWriter { .leader }
+  package var featureLevel: Int64 { requesterLevel }
 
-  package var text: String { "(\(words))" }
+  package var text: String { "(\(attributed(words)))" }
 
-  package func write(to json: inout JSONWriter) {
-    json.key("change")
-    json.string(words)
-  }
+  package func write(to json: inout JSONWriter) { write(change: words, to: &json) }
 
   private var words: String {
     "leadership: from \(stamp.node.rawValue) to " + (target.map { "\($0.rawValue)" } ?? "any")

@@ -11,9 +11,10 @@ package import PlainText
 /// | stamp | `Stamp` |
 /// | voters, outgoing, learners | each: u8 count, then u16 node numbers, ascending |
 /// | members | u8 count, then each member, ascending by number |
-/// | more | u8: bit 0 if ``isForced``, bit 1 if names follow, bit 2 if keys do; absent if 0 |
+/// | more | u8: bit 0 if ``isForced``, bits 1 to 3 if names, keys and by follow; absent if 0 |
 /// | names | only if a member has a name, each member's as a text |
 /// | keys | only if a member has an evidence key, each member's: u8 length (0 or 32) and bytes |
+/// | by | ``Requester``; only if there is one |
 ///
 /// A member: u16 number; both addresses, each as a text; u64 directory id; u8 length (0 or 32) and
 /// bytes of the public key. A text: u8 length, or 255 and u16 length; then the bytes.
@@ -37,6 +38,8 @@ public struct MembershipChange: Hashable, Sendable {
   /// previous voters. Batches that the previous voters acknowledged and this node did not have are
   /// lost.
   public var isForced: Bool
+  /// The principal who requested it, or empty if none is recorded.
+  public var requester: String = ""
 
   /// A change from its parts.
   public init(
@@ -64,7 +67,8 @@ public struct MembershipChange: Hashable, Sendable {
 
   /// An upper bound of the record's length.
   private var byteCount: Int {
-    Record.headerByteCount + 128 + 2 * (voters.count + outgoing.count + learners.count)
+    Record.headerByteCount + 128 + requester.utf8.count
+      + 2 * (voters.count + outgoing.count + learners.count)
       + members.reduce(0) {
         $0 + 14 + $1.peerAddress.utf8.count + $1.clientAddress.utf8.count + $1.name.utf8.count
           + $1.publicKey.count + 1 + $1.evidenceKey.count
@@ -92,23 +96,25 @@ public struct MembershipChange: Hashable, Sendable {
       if more & Self.namesMark != 0 {
         for member in members { ClusterMember.encode(member.name, into: &writer) }
       }
-      guard more & Self.keysMark != 0 else { return }
-      for member in members {
+      for member in members where more & Self.keysMark != 0 {
         writer.integer(UInt8(member.evidenceKey.count))
         writer.append(contentsOf: member.evidenceKey)
       }
+      Requester.encode(requester, into: &writer)
     }
   }
 
   private static var forcedMark: UInt8 { 1 }
   private static var namesMark: UInt8 { 2 }
   private static var keysMark: UInt8 { 4 }
+  private static var requesterMark: UInt8 { 8 }
 
   /// The field that tells which of the optional parts are present.
   private var more: UInt8 {
     (isForced ? Self.forcedMark : 0)
       | (members.contains { !$0.name.isEmpty } ? Self.namesMark : 0)
       | (members.contains { !$0.evidenceKey.isEmpty } ? Self.keysMark : 0)
+      | (requester.isEmpty ? 0 : Self.requesterMark)
   }
 
   /// Reads the event's body, which must fill `body`.
@@ -124,7 +130,8 @@ public struct MembershipChange: Hashable, Sendable {
     }
     let hasMore: Bool = !reader.isAtEnd
     let more: UInt8 = hasMore ? try reader.integer(UInt8.self, in: bytes) : 0
-    guard more & ~(Self.forcedMark | Self.namesMark | Self.keysMark) == 0 else {
+    guard more & ~(Self.forcedMark | Self.namesMark | Self.keysMark | Self.requesterMark) == 0
+    else {
       throw .invalidField("membership.unknown", offset: reader.offset - 1)
     }
     isForced = more & Self.forcedMark != 0
@@ -139,6 +146,7 @@ public struct MembershipChange: Hashable, Sendable {
         members[position].evidenceKey = try reader.array(count, in: bytes)
       }
     }
+    if more & Self.requesterMark != 0 { requester = try Requester.read(from: &reader, in: bytes) }
     guard more == self.more, hasMore == (more != 0) else {
       throw .invalidField("membership.more", offset: reader.offset - 1)
     }
@@ -163,17 +171,15 @@ extension MembershipChange: EventContent {
   package static var name: String { "membership" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
+  package var featureLevel: Int64 { requesterLevel }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setMembership(self, at: sequence)
   }
 
-  package var text: String { "(\(words))" }
+  package var text: String { "(\(attributed(words)))" }
 
-  package func write(to json: inout JSONWriter) {
-    json.key("change")
-    json.string(words)
-  }
+  package func write(to json: inout JSONWriter) { write(change: words, to: &json) }
 
   private var words: String {
     (isForced ? "members by force, without a majority of the previous voters: " : "members: ")
@@ -191,6 +197,9 @@ extension MembershipChange: EventContent {
       id: NodeID(4), peerAddress: "10.0.0.4:6001", clientAddress: "[::1]:5001", directoryID: 99)
     var signing = ClusterMember(id: NodeID(1), publicKey: [UInt8](repeating: 1, count: 32))
     signing.evidenceKey = [UInt8](repeating: 2, count: 32)
+    var requested = MembershipChange(
+      stamp: stamp, voters: [member.id], outgoing: [], learners: [], members: [member])
+    requested.requester = "alice"
     return [
       MembershipChange(
         stamp: stamp, voters: [NodeID(1), NodeID(4)], outgoing: [NodeID(1)], learners: [NodeID(9)],
@@ -203,6 +212,7 @@ extension MembershipChange: EventContent {
       MembershipChange(
         stamp: stamp, voters: [NodeID(1)], outgoing: [], learners: [],
         members: [ClusterMember(id: NodeID(1), peerAddress: String(repeating: "h", count: 255))]),
+      requested,
     ]
   }
 }

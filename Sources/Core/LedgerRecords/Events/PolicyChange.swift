@@ -9,6 +9,7 @@ package import PlainText
 /// | stamp | `Stamp`, of the leader |
 /// | key | u16, ``PolicyKey`` |
 /// | value | zigzag varint, within the key's range |
+/// | by | ``Requester``; only if there is one |
 public struct PolicyChange: Hashable, Sendable {
   /// The leader that wrote it, and when.
   public var stamp: Stamp
@@ -16,6 +17,8 @@ public struct PolicyChange: Hashable, Sendable {
   public var key: PolicyKey
   /// Its new value.
   public var value: Int64
+  /// The principal who requested it, or empty if none is recorded.
+  public var requester: String = ""
 
   /// A change from its parts.
   public init(stamp: Stamp, key: PolicyKey, value: Int64) {
@@ -31,6 +34,7 @@ public struct PolicyChange: Hashable, Sendable {
       stamp.encode(into: &writer)
       writer.integer(key.rawValue)
       writer.signedVarint(value)
+      Requester.encode(requester, into: &writer)
     }
   }
 
@@ -47,6 +51,7 @@ public struct PolicyChange: Hashable, Sendable {
     guard key != .featureLevel || value <= FeatureLevel.current else {
       throw .invalidField("policy.feature_level", offset: start)
     }
+    requester = try Requester.read(from: &reader, in: bytes)
     guard reader.isAtEnd, key.range.contains(value) else {
       throw .invalidField("policy.value", offset: start)
     }
@@ -58,25 +63,24 @@ extension PolicyChange: EventContent {
   package static var name: String { "policy" }
   package static var writer: EventWriter { .leader }
   package static var changesCluster: Bool { true }
-  package var featureLevel: Int64 { key.featureLevel(of: value) }
+  package var featureLevel: Int64 { max(key.featureLevel(of: value), requesterLevel) }
 
   package func change(_ cluster: inout ClusterFacts, at sequence: EventSequence) {
     cluster.setPolicy(key, to: value, at: sequence)
   }
 
-  package var text: String { "(\(words))" }
+  package var text: String { "(\(attributed(words)))" }
 
-  package func write(to json: inout JSONWriter) {
-    json.key("change")
-    json.string(words)
-  }
+  package func write(to json: inout JSONWriter) { write(change: words, to: &json) }
 
   private var words: String { "policy: \(key.name) = \(key.text(of: value))" }
 
   package static func samples(_ stamp: Stamp) -> [PolicyChange] {
-    [
+    var requested = PolicyChange(stamp: stamp, key: .overdraft, value: 1)
+    requested.requester = "alice"
+    return [
       PolicyChange(stamp: stamp, key: .clockToleranceMicroseconds, value: 250_000),
-      PolicyChange(stamp: stamp, key: .overdraft, value: 0),
+      PolicyChange(stamp: stamp, key: .overdraft, value: 0), requested,
     ]
   }
 }

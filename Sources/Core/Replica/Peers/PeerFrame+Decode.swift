@@ -1,3 +1,4 @@
+import LedgerRecords
 import Bytes
 import ClockSync
 import HybridTime
@@ -76,7 +77,8 @@ extension PeerFrame {
     case .operatorRequest:
       let context = try reader.integer(UInt64.self, in: bytes)
       return .operatorRequest(
-        context: context, try OperatorRequest(from: &reader, in: bytes))
+        context: context, try OperatorRequest(from: &reader, in: bytes),
+        by: try Requester.read(from: &reader, in: bytes))
     case .operatorResponse:
       let context = try reader.integer(UInt64.self, in: bytes)
       return .operatorResponse(

@@ -1,3 +1,4 @@
+import LedgerRecords
 package import Bytes
 import ClockSync
 import HybridTime
@@ -23,10 +24,11 @@ extension PeerFrame {
         encode(refusal.first, into: &writer)
         encode(refusal.last, into: &writer)
       }
-    case .operatorRequest(let context, let request):
+    case .operatorRequest(let context, let request, let principal):
       frame(.operatorRequest, into: &writer) { writer in
         writer.integer(context)
         request.encode(into: &writer)
+        Requester.encode(principal, into: &writer)
       }
     case .operatorResponse(let context, let result):
       frame(.operatorResponse, into: &writer) { writer in

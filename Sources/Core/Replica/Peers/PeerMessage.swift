@@ -15,8 +15,8 @@ package enum PeerMessage: Sendable {
   /// The leader refuses these events; the sender must answer its clients.
   case forwardRefused(ForwardRefusal)
   /// An operator's request that the sender passes on to the leader. `context` is the sender's ID
-  /// for it.
-  case operatorRequest(context: UInt64, OperatorRequest)
+  /// for it, and `by` is its principal or empty.
+  case operatorRequest(context: UInt64, OperatorRequest, by: String = "")
   /// The leader's answer to an operator's request.
   case operatorResponse(context: UInt64, OperatorResult)
   /// The digest of the sender's ledger after it applied the batch at `index`.

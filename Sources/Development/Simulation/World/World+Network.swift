@@ -61,7 +61,7 @@ extension World {
       return fail("frames decode", "from node \(frame.ids.from.rawValue): \(error)")
     }
     if host.repair != nil { return receiveInRepair(message, from: frame.ids.from, at: host) }
-    if case .operatorRequest(_, let request) = message, !isBearable(request, at: host) { return }
+    if case .operatorRequest(_, let request, _) = message, !isBearable(request, at: host) { return }
     act(host, host.life) { node, time in
       node.receive(message, from: frame.ids.from, at: time)
     }

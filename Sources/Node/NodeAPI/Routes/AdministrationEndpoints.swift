@@ -59,7 +59,7 @@ extension Endpoint {
         throw HTTPProblem(
           409, "sandbox", "A sandbox is a single node and cannot have other members")
       }
-      switch await node.administration.administer(change) {
+      switch await node.administration.administer(change, by: request.party.principal ?? "") {
       case .done(let index):
         guard action == .finalize else { return HTTPAnswer(200, node.text.done(index)) }
         return HTTPAnswer(200, node.text.finalized(index, node.status.status()))

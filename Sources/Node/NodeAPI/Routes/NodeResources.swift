@@ -212,8 +212,8 @@ package protocol StatusResource: Sendable {
 /// Changes the cluster.
 package protocol AdministrationResource: Sendable {
   /// Sends an operator's request to the leader, on whichever node it arrived, and returns its
-  /// result.
-  func administer(_ request: OperatorRequest) async -> OperatorResult
+  /// result. `principal` is empty if the request has none.
+  func administer(_ request: OperatorRequest, by principal: String) async -> OperatorResult
 
   /// Records in the journal that a request to change the cluster was refused. `text`: the request
   /// and the reason. `client`: its address.

@@ -281,14 +281,14 @@ extension NodeGateway: AdministrationResource {
   /// Time after which an election should be over, seconds.
   var retryAfterSeconds: Int { max(1, (electionMilliseconds + 999) / 1000) }
 
-  func administer(_ given: OperatorRequest) async -> OperatorResult {
+  func administer(_ given: OperatorRequest, by principal: String) async -> OperatorResult {
     var request = given
     if case .rotateKey(let node, _, _) = given {
       guard node == identity.id else { return .refused(.otherMember) }
       guard let rotation = await core.keyRotation() else { return .refused(.notReady) }
       request = rotation
     }
-    let result = await core.administer(request)
+    let result = await core.administer(request, by: principal)
     guard case .done = result else { return result }
     // Wait until this node's answers show the change. A node that was removed receives no more
     // entries, so it does not wait.
@@ -301,7 +301,7 @@ extension NodeGateway: AdministrationResource {
   /// Otherwise the cluster could sign no checkpoint, and so could not be backed up.
   func replaceLostEvidenceKey() async {
     while await core.needsEvidenceKey(), !Task.isShuttingDownGracefully {
-      if case .done = await administer(.rotateKey(identity.id, publicKey: [])) {
+      if case .done = await administer(.rotateKey(identity.id, publicKey: []), by: "") {
         environment.logger.warning(
           "this node has replaced a signing key that it had lost: distribute a new trust policy")
       }

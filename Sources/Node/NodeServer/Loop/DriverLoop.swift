@@ -105,11 +105,11 @@ final class DriverLoop: @unchecked Sendable {
 
   /// Submits an operator's request to the cluster, from any thread. Returns when it is carried out,
   /// refused or in doubt.
-  func administer(_ request: OperatorRequest) async -> OperatorResult {
+  func administer(_ request: OperatorRequest, by principal: String) async -> OperatorResult {
     await withCheckedContinuation { continuation in
       loop.execute {
         self.driver.administer(
-          request, token: self.environment.register(operator: continuation))
+          request, token: self.environment.register(operator: continuation), by: principal)
         self.schedulePump()
       }
     }

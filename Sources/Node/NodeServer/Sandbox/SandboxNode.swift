@@ -27,7 +27,8 @@ struct SandboxNode: SandboxResource {
     }
     guard isReady else { throw .sandboxNotReady(reasons: gateway.status().reasons) }
     for action in settings.identity?.access ?? [] {
-      guard case .done = await gateway.administer(.changeAccess(action, requester: "")) else {
+      guard case .done = await gateway.administer(.changeAccess(action, requester: ""), by: "")
+      else {
         throw .sandboxNotReady(reasons: ["its API keys could not be restored"])
       }
     }
