@@ -50,6 +50,8 @@ def test_a_clock_step_leaves_only_the_time_of_the_wrong_clock_uncertain(start):
     pay(cluster, "gift", "bank", "ann", "5")
     restart(cluster, 3600)
     during = pay(cluster, "top-up", "bank", "ann", "100")
+    hold = payment("bank", "bob", type="hold", timeout_seconds=600, transaction_id="order")
+    operate(cluster.http(), [hold])
     restart(cluster, 0)
     eventually(lambda: cluster.ask("/readyz").json().get("code") == "clock_unfit")
     run(f"{BIN}/syncpay", "clock", "step", f"--node={cluster.urls[0]}")
@@ -62,6 +64,10 @@ def test_a_clock_step_leaves_only_the_time_of_the_wrong_clock_uncertain(start):
     assert ranges(cluster, after) == {(75, 75)}
     assert ranges(cluster, "2020-01-01T00:00:00Z") == {(0, 0)}
     assert cluster.http().get("/v1/accounts/ann", params={"at": after}).json()["by_own_clock"]
+    for statement in statements(cluster, "2020-01-01", during):
+        assert [one["transaction_id"] for one in statement["uncertain"]] == ["top-up"]
+    expires = datetime.fromisoformat(cluster.ask("/v1/holds/order").json()["expires"])
+    assert 500 < (expires - datetime.fromisoformat(during)).total_seconds() < 900
 
 
 def test_a_statement_counts_the_entries_of_wrong_clocks_at_the_step(start):

@@ -242,7 +242,9 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
     let ofOperations: Set = [
       "force", "hold", "member", "operation_type", "original_member", "payment", "value_date",
     ]
-    #expect(timeline == ofOperations.union(["provenance.made_at"]))
+    // TimeModelTests has rows with these.
+    let ofSteps: Set = ["discredited", "discredited.earliest", "discredited.latest"]
+    #expect(timeline == ofOperations.union(ofSteps).union(["provenance.made_at"]))
     let id = try #require(SearchSubject(id: "with-reference"))
     let find = try check(page, ["find"]) {
       for subject in [id, .sequence(EventSequence(1))] {
@@ -251,7 +253,7 @@ private func paths(_ value: Any, _ prefix: String = "") -> Set<String> {
         ).write(.json, to: $0)
       }
     }
-    #expect(find == ["warning", "provenance.made_at"])
+    #expect(find == ofSteps.union(["warning", "provenance.made_at"]))
     let journal = try openLog([cluster.data(1) + "/journal"])
     let measurements = try check(page, ["measurements"]) {
       try journal.writeMeasurements(.json, to: $0, showsProvenance: true)

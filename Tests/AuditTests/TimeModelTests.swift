@@ -1,4 +1,5 @@
 // swift-format-ignore-file: NeverForceUnwrap
+import Books
 import Bytes
 import Foundation
 import HybridTime
@@ -9,28 +10,37 @@ import SegmentLog
 import Testing
 
 @testable import Audit
+@testable import Backups
 @testable import ClockAudit
 
 /// Reports on logs whose true times are known.
 @Suite struct TimeModelTests {
   enum Incident: CaseIterable {
     case aheadAndStepped, aheadFromStart, steppedTwice, aheadAndAwaited, slowFollower
-    case fastFollower, fastLeader, unsynchronized
+    case fastFollower, fastLeader, unsynchronized, aheadThroughOutage, brieflyAhead
+
+    static let stepped: [Incident] = [
+      .aheadAndStepped, .aheadFromStart, .steppedTwice, .aheadThroughOutage, .brieflyAhead,
+    ]
   }
 
   private static let second = TrueLog.second
 
   private func log(_ incident: Incident?, seed: UInt64) throws -> TrueLog {
     var log = TrueLog(seed: seed)
-    let error = Int64.random(in: 100...100_000, using: &log.random) * Self.second
-    if incident == .aheadFromStart { try log.set([0, 1, 2], to: error) }
+    let seconds: ClosedRange<Int64> =
+      incident == .aheadThroughOutage || incident == .brieflyAhead ? 30...70 : 100...100_000
+    let error = Int64.random(in: seconds, using: &log.random) * Self.second
+    if incident == .aheadFromStart || incident == .aheadThroughOutage {
+      try log.set([0, 1, 2], to: error)
+    }
     try log.pay(count: 20)
     // An outage, such as that of a restore.
     try log.set([0, 1, 2], to: log.clocks[0].error, pause: 80 * Self.second)
     try log.pay(count: 5)
     switch incident {
     case nil: break
-    case .aheadAndStepped, .aheadFromStart, .steppedTwice:
+    case .aheadAndStepped, .aheadFromStart, .steppedTwice, .aheadThroughOutage, .brieflyAhead:
       for _ in 0..<(incident == .steppedTwice ? 2 : 1) {
         try log.set([0, 1, 2], to: error, pause: 3 * Self.second)
         try log.pay(count: 20)
@@ -143,6 +153,148 @@ import Testing
     #expect(report.allPairs.reversed == 0 && report.summary[1].contains("began era 1"))
   }
 
+  /// Times around the payments, further from each than the bound of a right clock.
+  private func draw(_ count: Int, from log: TrueLog, seed: UInt64) -> [Int64] {
+    var random = SeededGenerator(seed: seed)
+    let times = log.times.values.sorted()
+    return (0..<count).map { _ in
+      times.randomElement(using: &random)! + (Bool.random(using: &random) ? 4 : -4) * 1_000_000
+    }
+  }
+
+  @Test(arguments: Incident.stepped, [1, 2] as [UInt64])
+  func `no period omits a payment that was made in it`(incident: Incident, seed: UInt64) throws {
+    let log = try log(incident, seed: seed)
+    let ends = draw(24, from: log, seed: seed)
+    var markedCount = 0
+    for (one, other) in zip(ends, ends.dropFirst()) where one != other {
+      let period = min(one, other)..<max(one, other)
+      let made = Set(log.times.filter { period.contains($0.value) }.keys)
+      var options = TimelineOptions()
+      options.format = .json
+      options.from = period.lowerBound
+      options.to = period.upperBound
+      let transcript = Transcript()
+      let opened = try openLog(log.cluster.all)
+      _ = try opened.writeTimeline(options, to: transcript.writer)
+      var shown: [UInt64: Bool] = [:]
+      for line in transcript.events {
+        let row = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]
+        let sequence = UInt64(row?["sequence"] as? Int ?? 0)
+        let interval = row?["discredited"] as? [String: String]
+        shown[sequence] = interval != nil
+        guard let interval else { continue }
+        let earliest = try interval["earliest"].map(TimeText.nanoseconds) ?? .min
+        let latest = try TimeText.nanoseconds(interval["latest"]!)
+        #expect((earliest...latest + 400_000).contains(log.times[sequence]!))
+      }
+      #expect(made.isSubset(of: shown.keys))
+      #expect(shown.allSatisfy { $0.value || made.contains($0.key) })
+      let report = try skew(log, during: period)
+      #expect(report.paymentCount == shown.count)
+      #expect(report.discreditedCount == shown.values.count { $0 })
+      #expect(report.verdict.isViolation || !shown.values.contains(true))
+      var filter = EventFilter()
+      filter.operations.from = period.lowerBound
+      filter.operations.to = period.upperBound
+      let found = try opened.operations(
+        matching: filter, limit: .max, newestFirst: false, through: opened.lastIndex)
+      #expect(found.map(\.sequence.rawValue) == shown.keys.sorted())
+      markedCount += report.discreditedCount
+    }
+    #expect(markedCount > 0)
+  }
+
+  @Test(arguments: Incident.stepped, [1, 2] as [UInt64])
+  func `a restore to a time keeps what came before it, or refuses`(
+    incident: Incident, seed: UInt64
+  ) throws {
+    let log = try log(incident, seed: seed)
+    let opened = try openLog(log.cluster.all)
+    var refusedCount = 0
+    let times = draw(40, from: log, seed: seed)
+    for time in times {
+      do throws(BackupProblem) {
+        let stop = RestoreStop(.time(time), reopensPeriods: false)
+        let last = try stop.reach(in: opened, through: opened.lastIndex).sequence.rawValue
+        #expect(log.times.allSatisfy { ($0.key <= last) == ($0.value <= time) }, "at \(time)")
+      } catch {
+        #expect(error.sentence.contains("clock step") && error.sentence.contains("--until"))
+        refusedCount += 1
+      }
+    }
+    #expect((1..<times.count).contains(refusedCount))
+  }
+
+  @Test(arguments: Incident.stepped)
+  func `statements count each entry once, and list those that may be theirs`(
+    incident: Incident
+  ) throws {
+    let log = try log(incident, seed: 5)
+    let opened = try openLog(log.cluster.all)
+    let ends = [0] + Set(draw(12, from: log, seed: 5)).sorted() + [log.now + 9 * Self.second]
+    var entries: [BookEntry] = []
+    _ = try opened.forEachEntry(through: opened.lastIndex, of: Array("b".utf8)) { entry, _ in
+      entries.append(entry)
+      return .proceed
+    }
+    var counted: [UInt64] = []
+    for (from, to) in zip(ends, ends.dropFirst()) {
+      var statement = Statement(of: entries[0].account, period: from..<to)
+      for entry in entries { statement.take(entry) }
+      counted += statement.entries.map(\.sequence.rawValue)
+      let listed = (statement.entries + statement.uncertain).map(\.sequence.rawValue)
+      #expect(Set(log.times.filter { (from..<to).contains($0.value) }.keys).isSubset(of: listed))
+    }
+    #expect(counted == log.times.keys.sorted())
+  }
+
+  @Test func `a jump is no outage, and both reports count the same disorder after it`() throws {
+    let log = try log(.aheadAndStepped, seed: 1)
+    let report = try skew(log)
+    let longest = report.outages.map { $0.times.upperBound - $0.times.lowerBound }.max()
+    #expect((200..<210).contains(try #require(longest) / Self.second))
+    #expect(report.page.contains("discredited timestamps"))
+    let transcript = Transcript()
+    let summary = try openLog(log.cluster.all).writeTimeline(.init(), to: transcript.writer)
+    #expect(summary.reorderedCount > 0)
+    #expect(summary.reorderedCount == UInt64(report.correctedAgainstLog.affectedCount))
+  }
+
+  @Test func `a supposed error needs a node of the log, but not of the period`() throws {
+    let log = try log(nil, seed: 1)
+    var options = SkewOptions()
+    options.period = 0..<1
+    options.whatIf = [InjectedSkew("node2=+5s")!]
+    #expect(try openLog(log.cluster.all).skew(options).paymentCount == 0)
+    options.whatIf = [InjectedSkew("node9=+5s")!]
+    let error = #expect(throws: AuditError.self) { try openLog(log.cluster.all).skew(options) }
+    #expect(error?.status == .usage)
+  }
+
+  @Test func `a setting of the system clock counts once, in whichever order it is journalled`() {
+    let anchors = [(0, 1), (2, 2), (1, 1), (3, 2)].map { (second: Int64, epoch: UInt32) in
+      let reading = ClockReading(
+        rawNanoseconds: (second + (epoch == 2 ? 2 : 0)) * Self.second, correctionNanoseconds: 0,
+        boundNanoseconds: 1000, epoch: epoch, status: .synchronized, reference: .external)
+      return ClockAnchor(
+        monotonic: second * Self.second, moment: ClockMoment(reading, node: NodeID(1)), process: 0)
+    }
+    #expect(anchors.hostSteps == [1: 0, 2: 2 * Self.second])
+  }
+
+  @Test func `a better measurement within the bounds is no setting of the clock`() {
+    var log = SyncLog()
+    for (correction, bound) in [(-200_000_000, 201_000_000), (0, 1000)] as [(Int64, Int64)] {
+      let reading = ClockReading(
+        rawNanoseconds: TestCluster.start, correctionNanoseconds: correction,
+        boundNanoseconds: bound, epoch: 1, status: .synchronized, reference: .external)
+      let stamp = Stamp(reading: reading, hybrid: .zero, node: NodeID(1))
+      log.take(SkewSample(stamp, sequence: .zero, isPayment: false))
+    }
+    #expect(log.events.map(\.kind) == [.state])
+  }
+
   @Test func `a step blames no system clock for the error of its time server`() throws {
     var log = TrueLog(seed: 6)
     for node in 0..<3 {
@@ -179,7 +331,6 @@ import Testing
     var options = SkewOptions()
     let start = try opened.time(beforeEnd: 60 * Self.second)
     options.period = start..<Int64.max
-    options.eraMin = try opened.era(at: start)
     let report = try opened.skew(options)
     #expect(report.paymentCount == 3 && !report.verdict.isViolation)
   }

@@ -91,7 +91,7 @@ struct TrueLog {
     now += pause
     for node in nodes {
       clocks[node].error = error
-      clocks[node].epoch += 1
+      clocks[node].epoch += pause > 0 ? 1024 : 1
     }
     let stamp = stamp(leader)
     try log(.beacon(Beacon(stamp: stamp)), stamp)

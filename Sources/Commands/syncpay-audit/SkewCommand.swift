@@ -160,19 +160,10 @@ struct SkewCommand: ParsableCommand {
       if let past {
         let start: Int64 = try log.time(beforeEnd: past)
         options.period = start..<Int64.max
-        options.eraMin = try log.era(at: start)
       }
       return try log.skew(options)
     }
-    if let html {
-      do {
-        let page = Array(report.page.utf8)
-        try Interruption.deferred { try Files.replace(html, with: page) }
-      } catch {
-        Terminal.complain("\(html) cannot be written: \(Files.reason(of: error))")
-        throw ExitCode(AuditStatus.unreadable)
-      }
-    }
+    if let html { try writeFile(Array(report.page.utf8), to: html) }
     if shared.format == .table, Terminal.width != nil, !details {
       try shared.text.write(report.brief, as: .table)
     } else {

@@ -177,3 +177,11 @@ func printNotes(_ log: AgreedLog<AuditFiles>) {
   Terminal.endProgress()
   for note in log.notes { Terminal.complain("note: \(note)") }
 }
+
+/// Replaces a file that the user has named. An error is printed, and ends the command.
+func writeFile(_ bytes: [UInt8], to path: String) throws {
+  do { try Interruption.deferred { try Files.replace(path, with: bytes) } } catch {
+    Terminal.complain("\(path) cannot be written: \(Files.reason(of: error))")
+    throw ExitCode(AuditStatus.unreadable)
+  }
+}

@@ -166,7 +166,6 @@ struct TimelineCommand: ParsableCommand {
     guard let past else { return given }
     var options: TimelineOptions = given
     options.from = try log.time(beforeEnd: past)
-    options.eraMin = try log.era(at: options.from)
     return options
   }
 

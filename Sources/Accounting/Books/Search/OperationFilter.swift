@@ -9,6 +9,8 @@ package struct OperationFilter: Hashable, Sendable {
   package var clauses: [[SearchTerm]] = []
   /// Corrected times, in nanoseconds since 1970. `to` is excluded.
   package var from, to: Int64?
+  /// The times between both.
+  package var period: Range<Int64> { (from ?? .min)..<max(from ?? .min, to ?? .max) }
 
   package init() {}
 

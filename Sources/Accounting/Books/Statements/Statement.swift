@@ -85,7 +85,7 @@ package struct Statement: Sendable {
 
   /// Takes the account's next entry, which may lie before or after the period.
   package mutating func take(_ entry: BookEntry) {
-    let (corrected, earliest, latest) = entry.time
+    let corrected: Int64 = entry.time.corrected
     let time: Int64 = entry.timing?.moment.limited(corrected) ?? corrected
     let logTime: Int64 = entry.timing?.moment.logTime ?? .min
     let isLate: Bool = Self.isPast(period.upperBound, atLogTime: logTime)
@@ -101,8 +101,12 @@ package struct Statement: Sendable {
       hasBackdated = true
     }
     // The log's time of a contradicted timestamp may be wrong too.
-    let isContradicted: Bool = entry.timing?.moment.proof == .logOrder
-    guard entry.change != 0, !isLate || isContradicted, let latest else { return }
+    let discredited: ClosedRange<Int64>? = entry.timing?.moment.discredited
+    let isContradicted: Bool = entry.timing?.moment.proof == .logOrder || discredited != nil
+    let earliest: Int64? = entry.time.latest == nil ? discredited?.lowerBound : entry.time.earliest
+    guard entry.change != 0, !isLate || isContradicted,
+      let latest = entry.time.latest ?? discredited?.upperBound
+    else { return }
     let isAstride = [(period.lowerBound, hasBegun), (period.upperBound, isOver)].contains {
       boundary, isAfter in isAfter ? earliest ?? .min < boundary : latest >= boundary
     }

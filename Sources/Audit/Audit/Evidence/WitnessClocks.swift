@@ -1,3 +1,4 @@
+package import Ledger
 import LedgerRecords
 package import Bytes
 import Evidence
@@ -80,7 +81,8 @@ package struct WitnessClocks: Sendable {
 
   /// Compares the timestamps of one batch, or those of them whose corrected times are in a period.
   package mutating func compare(
-    _ header: BatchHeader, _ records: borrowing RawSpan, during period: Range<Int64>? = nil
+    _ header: BatchHeader, _ records: borrowing RawSpan,
+    among selection: TimeSelection = TimeSelection()
   ) {
     for place in witnesses.indices {
       let limit: Int64 = witnesses[place].limit(of: header.index)
@@ -90,7 +92,7 @@ package struct WitnessClocks: Sendable {
       while let stamp = try? cursor.next(in: records)?.stamp(in: records) {
         defer { sequence = sequence.next }
         guard stamp.earliestNanoseconds > limit,
-          period?.contains(stamp.correctedNanoseconds) ?? true
+          selection.contains(stamp, at: sequence)
         else { continue }
         witnesses[place].lateCount += 1
         witnesses[place].lateNodes.insert(stamp.node)

@@ -1,5 +1,6 @@
 package import Bytes
 import HybridTime
+package import Ledger
 package import SegmentLog
 
 /// The corrected times of the events in some consecutive batches.
@@ -41,6 +42,31 @@ extension AgreedLog {
     guard let first = indexes.first(where: overlaps), let last = indexes.last(where: overlaps)
     else { return nil }
     return first...last
+  }
+
+  /// Returns the first and the last batch up to `limit` that may have a selected event, or nil if
+  /// none does.
+  package func batches(
+    of selection: TimeSelection, through limit: LogIndex
+  ) -> ClosedRange<LogIndex>? {
+    var found: ClosedRange<LogIndex>? = batches(during: selection.period, through: limit)
+    func indexes(of step: EraStep) -> ClosedRange<LogIndex> {
+      let last: LogIndex = min(index(containing: step.events.upperBound) ?? limit, limit)
+      return min(index(containing: step.events.lowerBound) ?? .zero, last)...last
+    }
+    for step in selection.steps where step.time < selection.period.lowerBound {
+      guard let first = found?.lowerBound, indexes(of: step).contains(first) else { continue }
+      let next: LogIndex = indexes(of: step).upperBound.next
+      found = batches(during: selection.period, from: next, through: limit)
+    }
+    for step in selection.steps {
+      let own: ClosedRange<LogIndex> = indexes(of: step)
+      guard let times = step.claimedTimes(during: selection.period),
+        let more = batches(during: times, from: own.lowerBound, through: own.upperBound)
+      else { continue }
+      found = found?.hull(more) ?? more
+    }
+    return found
   }
 
   /// Returns ascending ranges of the batches from `first` to `limit`, which together have all

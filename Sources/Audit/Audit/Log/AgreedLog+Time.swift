@@ -2,7 +2,7 @@ package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
-import PlainText
+package import PlainText
 package import SegmentLog
 
 extension AgreedLog {
@@ -54,22 +54,16 @@ extension AgreedLog {
     try withBatch(lastIndex) { header, _ in header.stamp.correctedNanoseconds.minus(nanoseconds) }
   }
 
-  /// Returns the last era that had begun by a corrected time.
-  package func era(at time: Int64) throws(AuditError) -> UInt32 {
-    try eraSteps(through: lastIndex).last { $0.stamp.correctedNanoseconds <= time }?.stamp.hybrid
-      .era ?? 0
-  }
-
-  /// Returns the steps of the log's time up to a batch. It reads only a few batches.
+  /// Returns the steps of the log's time up to a batch. It reads only a few headers.
   package func eraSteps(through limit: LogIndex) throws(AuditError) -> [EraStep] {
     guard limit >= base.firstIndex else { return [] }
     let end: EventSequence = base.place(limit.next)?.firstSequence ?? lastSequence.next
     guard end > base.firstSequence else { return [] }
     return try EraStep.all(in: base.firstSequence...EventSequence(end.rawValue - 1)) {
       sequence throws(AuditError) in
-      try withBatch(base.index(containing: sequence) ?? limit) { header, _ in
-        StampedEvents(header.context)
-      }
+      let index: LogIndex = base.index(containing: sequence) ?? limit
+      if let header = header(at: index) { return StampedEvents(header.context) }
+      return try withBatch(index) { header, _ in StampedEvents(header.context) }
     }
   }
 }
@@ -106,10 +100,33 @@ extension [TimeModel.Contradiction] {
 extension EraStep {
   /// The step and its consequence, as two sentences.
   package var sentence: String {
-    "At \(ReportText.time(stamp.correctedNanoseconds)) a clock step set the log's time back by "
+    "At \(ReportText.time(time)) a clock step set the log's time back by "
       + "\(ReportText.duration(nanoseconds)), and began era \(stamp.hybrid.era). The timestamps of "
       + "events \(events.lowerBound.rawValue) to \(events.upperBound.rawValue) may be that much "
       + "too late, or more."
+  }
+}
+
+extension ClosedRange<Int64> {
+  /// The earliest time of a discredited timestamp's interval, or nil if it has none.
+  package var start: Int64? { lowerBound == .min ? nil : lowerBound }
+
+  /// Says when an event with this interval was received.
+  package var receivedWords: String {
+    "received " + (start.map { "between \(ReportText.time($0)) and " } ?? "by ")
+      + ReportText.time(upperBound)
+  }
+
+  /// What a row says about a discredited timestamp with this interval.
+  package var discreditedRemark: String { "time discredited: \(receivedWords)" }
+
+  /// Writes the member `discredited` of a row.
+  package func writeDiscredited(to json: inout JSONWriter) {
+    json.key("discredited")
+    json.object {
+      $0.member("earliest", start.map(TimeText.exact))
+      $0.member("latest", TimeText.exact(upperBound))
+    }
   }
 }
 

@@ -25,6 +25,9 @@ extension AgreedLog {
   ) throws(AuditError) -> [FoundEvent] {
     let filter: OperationFilter = wanted.operations
     let texts = Set(filter.clauses.joined().filter(\.isText))
+    let times = TimeSelection(filter.period, steps: try eraSteps(through: lastIndex))
+    // Changes of the cluster have a principal, and nothing else that a search can ask for.
+    let wantsChanges: Bool = wanted.principal != nil && filter.clauses.isEmpty
     var found = [FoundEvent]()
     var originals = Originals()
     // Whether these operations match depends on the accounts of the operations that they refer to.
@@ -38,10 +41,15 @@ extension AgreedLog {
       header, records, outcomes, ledger in
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
-        guard event.outcome.original == .zero, let operation = event.operation(in: records),
-          let place = base.place(header.index)
+        guard event.outcome.original == .zero, event.record.isFromClient || wantsChanges,
+          let place = place(of: header)
         else { continue }
-        let stamp = event.stamp(in: records)
+        let isInPeriod: Bool = times.contains(event.stamp(in: records), at: event.sequence)
+        guard let operation = event.operation(in: records) else {
+          guard isInPeriod, wanted.matches(event.record, in: records) else { continue }
+          found.append(FoundEvent(event, at: place, records, ledger, times.steps))
+          continue
+        }
         var decided = DecidedOperation(
           operation, sequence: event.sequence, outcome: .init(event.outcome.rejection),
           entries: ledger.entries(of: event))
@@ -50,26 +58,19 @@ extension AgreedLog {
           decided.forEachTerm(originals) { hasText = hasText || texts.contains($0) }
         }
         if hasText { originals.add([operation]) }
-        func makeEvent(_ ledger: borrowing LedgerState) -> FoundEvent {
-          var record = ByteWriter()
-          operation.encode(stamp: stamp, into: &record)
-          return FoundEvent(
-            sequence: event.sequence, index: header.index, segment: base.segments[place.segment].id,
-            stamp: stamp, record: record.bytes, outcome: event.outcome.code,
-            row: EventRow(event, ledger))
+        annotations.take(&decided, isInPeriod: isInPeriod, originals) {
+          FoundEvent(event, at: place, records, ledger, times.steps)
         }
-        annotations.take(&decided, at: stamp.correctedNanoseconds, originals) { makeEvent(ledger) }
-        guard filter.includes(stamp.correctedNanoseconds), wanted.matches(event.record, in: records)
-        else { continue }
+        guard isInPeriod, wanted.matches(event.record, in: records) else { continue }
         let isMatch: Bool = filter.matches(decided, originals)
         guard isMatch || !decided.attemptedNames.isEmpty && relaxed.matches(decided, originals)
         else { continue }
         if isMatch, let instead {
           instead(event.sequence)
         } else if isMatch {
-          found.append(makeEvent(ledger))
+          found.append(FoundEvent(event, at: place, records, ledger, times.steps))
         } else {
-          undecided.append((decided, makeEvent(ledger)))
+          undecided.append((decided, FoundEvent(event, at: place, records, ledger, times.steps)))
         }
       }
       if newestFirst, found.count / 2 > limit {
@@ -83,6 +84,10 @@ extension AgreedLog {
     found += annotations.found.filter { $0.matches(wanted) }
     found.sort { newestFirst ? $0.sequence > $1.sequence : $0.sequence < $1.sequence }
     return Array(found.prefix(limit))
+  }
+
+  private func place(of header: BatchHeader) -> (index: LogIndex, segment: SegmentID)? {
+    base.place(header.index).map { (header.index, base.segments[$0.segment].id) }
   }
 
   /// Returns the events that match once they have the accounts of what they refer to.
@@ -116,15 +121,12 @@ extension AgreedLog {
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         let row = reader.row(of: event, in: records, ledger)
-        if event.record.kind == .expiry, let place = base.place(header.index),
+        if event.record.kind == .expiry, let place = place(of: header),
           let account, row.steps.contains(where: { $0.concerns(account) })
         {
-          found.append(
-            FoundEvent(
-              sequence: event.sequence, index: header.index,
-              segment: base.segments[place.segment].id, stamp: event.stamp(in: records),
-              record: records.extracting(event.record.bytes).withUnsafeBytes { [UInt8]($0) },
-              outcome: event.outcome.code, row: row))
+          var expiry = FoundEvent(event, at: place, records, ledger, [])
+          expiry.row = row
+          found.append(expiry)
         }
         guard let place = places[event.sequence] else { continue }
         found[place].row = row
@@ -151,6 +153,19 @@ extension SegmentSearch {
 }
 
 extension FoundEvent {
+  /// Takes the event that `ledger` has just applied.
+  fileprivate init(
+    _ event: AppliedEvent, at place: (index: LogIndex, segment: SegmentID),
+    _ records: borrowing RawSpan, _ ledger: borrowing LedgerState, _ steps: [EraStep]
+  ) {
+    let stamp: Stamp = event.stamp(in: records)
+    self.init(
+      sequence: event.sequence, index: place.index, segment: place.segment, stamp: stamp,
+      record: records.extracting(event.record.bytes).withUnsafeBytes { [UInt8]($0) },
+      outcome: event.outcome.code, row: EventRow(event, ledger),
+      discredited: steps.interval(of: stamp, at: event.sequence))
+  }
+
   fileprivate func matches(_ filter: EventFilter) -> Bool {
     let bytes: [UInt8] = record
     guard let first = try? Record(firstOf: bytes.span.bytes) else { return false }

@@ -53,7 +53,7 @@ struct AnnotationSearch {
 
   /// Takes the next operation of the replay. An annotation gets the accounts of its target.
   mutating func take(
-    _ decided: inout DecidedOperation, at time: Int64, _ originals: Originals,
+    _ decided: inout DecidedOperation, isInPeriod: Bool, _ originals: Originals,
     event: () -> FoundEvent
   ) {
     guard decided.outcome == .applied else { return }
@@ -74,7 +74,7 @@ struct AnnotationSearch {
       decided.forEachTerm(originals) { isWanted = isWanted || accountTerms.contains($0) }
       if isWanted { targets[id] = AnnotationTarget(decided) }
     }
-    if withPair.remove(id) != nil, filter.includes(time), !filter.matches(decided, originals),
+    if withPair.remove(id) != nil, isInPeriod, !filter.matches(decided, originals),
       filter.without(filter.pairs).matches(decided, originals)
     {
       waiting[id] = PartialMatch(decided: decided, event: event(), filter: filter)

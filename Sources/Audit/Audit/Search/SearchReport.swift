@@ -172,6 +172,7 @@ package struct SearchReport: Sendable {
     try line.event(event.row, record, in: records, partiesWidth: 0)
     try line.remarks(on: event.row, record, in: records)
     if statement.map({ event.index > $0.finding.index }) ?? false { line.append(", pending") }
+    if let times = event.discredited { line.append(", \(times.discreditedRemark)") }
     if let outcome = event.outcome {
       line.append(", outcome: " + outcome.name)
     } else if record.isFromClient {
@@ -184,7 +185,7 @@ package struct SearchReport: Sendable {
   /// The columns of CSV, named like the JSON fields.
   private static let columns =
     ["time", "sequence", "index", "segment"] + CSVLine.eventColumns + ["outcome"]
-    + CSVLine.stampColumns + ["committed"] + CSVLine.detailColumns
+    + CSVLine.stampColumns + ["committed"] + CSVLine.detailColumns + ["discredited"]
 
   private func appendCSV(_ event: FoundEvent, to writer: BufferedOutput) throws(DecodeError) {
     let records = event.record.span.bytes
@@ -199,6 +200,7 @@ package struct SearchReport: Sendable {
     csv.stamp(event.stamp)
     if let statement { csv.field(event.index <= statement.finding.index) } else { csv.field("") }
     try csv.details(event.row, record, in: records)
+    csv.field(event.discredited == nil ? "" : "true")
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
   }
@@ -224,6 +226,7 @@ package struct SearchReport: Sendable {
     if let outcome = event.outcome { json.string(outcome.name) } else { json.null() }
     json.key("stamp")
     event.stamp.write(to: &json)
+    event.discredited?.writeDiscredited(to: &json)
     json.endObject()
     json.endLine()
     writer.text.append(contentsOf: json.bytes)

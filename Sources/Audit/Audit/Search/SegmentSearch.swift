@@ -36,6 +36,8 @@ package struct FoundEvent: Sendable {
   package var outcome: OutcomeCode?
   /// What the ledger did, if the log was replayed.
   var row = EventRow()
+  /// When it was received, if the log was replayed and a clock step has discredited its timestamp.
+  var discredited: ClosedRange<Int64>?
 }
 
 /// Finds events in one log through the indexes of its sealed segments. It reads only what it needs

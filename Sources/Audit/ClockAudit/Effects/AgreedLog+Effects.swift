@@ -25,7 +25,8 @@ extension AgreedLog {
   ) throws(AuditError) -> OrderEffects? {
     guard let order = options.effectsOf else { return nil }
     let batches: ClosedRange<LogIndex>? = try batchesToReplay(options, order, scope, start: start)
-    let recording: Recording = try record(batches, counting: scope.period, options)
+    let recording: Recording = try record(
+      batches, counting: scope.period == nil ? nil : scope.selection, options)
     let errors: [Int64] = recording.operations.errors(
       of: options.whatIf, start: start, seed: options.seed)
     func reordered(_ permille: Int) throws(AuditError) -> Reordering {
@@ -61,7 +62,7 @@ extension AgreedLog {
     // A changed result can change later ones.
     let times: Range<Int64> = from..<max(to.plus(1), scope.period?.upperBound ?? .max)
     let recording: Recording = try record(
-      batches(during: times, from: firstBatch(era: options.eraMin), through: scope.limit),
+      batches(of: TimeSelection(times, steps: scope.selection.steps), through: scope.limit),
       counting: nil, options)
     let operations: RecordedOperations = recording.operations
     let known: [ClockEpisode] = episodes
@@ -126,11 +127,10 @@ extension AgreedLog {
 
   /// Replays the log, and keeps as many of these batches as fit into the options' memory.
   private func record(
-    _ batches: ClosedRange<LogIndex>?, counting period: Range<Int64>?, _ options: SkewOptions
+    _ batches: ClosedRange<LogIndex>?, counting selection: TimeSelection?, _ options: SkewOptions
   ) throws(AuditError) -> Recording {
     var made = Recording(first: batches?.lowerBound ?? base.firstIndex)
-    made.operations.period = period
-    made.operations.eraMin = options.eraMin
+    made.operations.selection = selection
     _ = try replay(through: batches?.upperBound ?? .zero, isPartial: true, listing: .all) {
       header, records, outcomes, ledger in
       guard header.index >= made.first else {

@@ -23,11 +23,9 @@ struct RecordedOperations: Sendable {
 
   /// The last event before the first batch.
   private(set) var before: EventSequence = .zero
-  /// The corrected times of the operations that count, or nil for all. The batches at the ends of a
+  /// The operations that count, or nil for all. The batches at the ends of a
   /// period have others too, which are applied but not reported.
-  var period: Range<Int64>?
-  /// See ``SkewOptions/eraMin``.
-  var eraMin: UInt32 = 0
+  var selection: TimeSelection?
   private var bytes: [UInt8] = []
   /// Where each record begins in `bytes`, and where the last one ends.
   private var recordOffsets: [Int] = [0]
@@ -44,9 +42,7 @@ struct RecordedOperations: Sendable {
 
   /// Returns whether an operation belongs to the report.
   func isCounted(_ index: Int) -> Bool {
-    guard let period else { return true }
-    let stamp: Stamp = stamp(index)
-    return period.contains(stamp.correctedNanoseconds) && stamp.hybrid.era >= eraMin
+    selection?.contains(stamp(index), at: sequences[index]) ?? true
   }
 
   /// Starts the recording at the batch that follows this ledger's state.

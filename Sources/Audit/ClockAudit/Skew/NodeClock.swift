@@ -41,6 +41,7 @@ struct NodeClockPass: Sendable {
   private let stamps: SpilledArray<SkewSample>
   private let known: [KnownMoment]
   private let starts: [Int64]
+  private let steps: [EraStep]
   private let reportedDrift: Int64?
   private let narrowing: BoundNarrowing
   private var narrowed: SpilledArray<Int64>
@@ -91,24 +92,23 @@ struct NodeClockPass: Sendable {
   /// Prepares to read a node's stamps, which are in the order in which the node made them.
   ///
   /// - `known`: what time servers' answers say about the clock.
-  /// - `starts`: the corrected times at which the parts of the log's time begin, nanoseconds since
-  ///   1970, ascending; not empty.
   /// - `reportedDrift`: the rate in the last clock report, parts per billion.
   /// - `syncLog`: an empty log that knows the node's journal.
   init(
-    _ stamps: SpilledArray<SkewSample>, known: [KnownMoment], starts: [Int64],
+    _ stamps: SpilledArray<SkewSample>, known: [KnownMoment], in scope: SkewScope,
     reportedDrift: Int64?, syncLog: SyncLog = SyncLog(), _ options: SkewOptions,
     _ files: TemporaryFiles
   ) {
     self.syncLog = syncLog
     self.stamps = stamps
     self.known = known
-    self.starts = starts
+    starts = scope.partStarts
+    steps = scope.selection.steps
     self.reportedDrift = reportedDrift
     narrowing = BoundNarrowing(options.limits, files)
     tolerance = options.tolerance.map(ToleranceReport.init)
     narrowed = SpilledArray(files)
-    parts = starts.map { _ in PartPass() }
+    parts = scope.partStarts.map { _ in PartPass() }
   }
 
   /// Reads the stamps, and returns the summary; nil if there are none.
@@ -133,7 +133,7 @@ struct NodeClockPass: Sendable {
   /// Returns the part of the time that a stamp belongs to. A part ends when a stamp of a later one
   /// is read.
   private mutating func enter(_ part: inout Int, _ sample: SkewSample) -> Int {
-    while part + 1 < starts.count, sample.corrected >= starts[part + 1] {
+    while part + 1 < starts.count, sample.time(after: steps) >= starts[part + 1] {
       parts[part].spreads.endReading()
       part += 1
     }
@@ -191,15 +191,18 @@ struct NodeClockPass: Sendable {
   private mutating func show(_ point: (sample: SkewSample, narrowed: Int64), at place: Int) {
     defer { previous = point }
     guard let previous, let last = shown.last else { return shown.append(point) }
-    let (from, to) = (previous.sample.corrected, point.sample.corrected)
+    let from: Int64 = previous.sample.time(after: steps)
+    let to: Int64 = point.sample.time(after: steps)
     // A step moves only one of the two clocks.
     let elapsed: Int64 = min(to.minus(from), point.sample.raw.minus(previous.sample.raw))
-    if elapsed > Outage.silenceNanosecondsMin, silences.count < Outage.countMax {
+    let isJump: Bool = point.sample.isDiscredited != previous.sample.isDiscredited
+    if elapsed > Outage.silenceNanosecondsMin, !isJump, silences.count < Outage.countMax {
       silences.append(from...to)
     }
     let pixel: Int64 = ((starts.last ?? 0) &- starts[0]) / Int64(Self.shownCountMax / 2)
     let isFar: Bool =
-      pixel > 0 && to &- last.sample.corrected > pixel && shown.count < 3 * Self.shownCountMax
+      pixel > 0 && to &- last.sample.time(after: steps) > pixel
+      && shown.count < 3 * Self.shownCountMax
     if isFar, previous.sample != last.sample { shown.append(previous) }
     if isFar || place % (stamps.count / Self.shownCountMax + 1) == 0 || place == stamps.count - 1 {
       shown.append(point)

@@ -1,5 +1,6 @@
 import Bytes
 import HybridTime
+import Ledger
 import PlainText
 import Reports
 
@@ -26,7 +27,7 @@ struct SkewPlots {
     return PlotAxis("UTC, \(day)", .time(start: start))
   }
 
-  /// The outages, and the elections after the first.
+  /// The outages, the intervals of discredited timestamps, and the elections after the first.
   private var marks: [PlotMark] {
     func mark(_ label: String, _ from: Int64, _ to: Int64) -> PlotMark {
       let ends: [Double] = [from, to].map { (Double($0) - Double(start)) * 1e-9 }
@@ -35,6 +36,10 @@ struct SkewPlots {
     return report.outages.map {
       mark("outage of node \($0.node.rawValue)", $0.times.lowerBound, $0.times.upperBound)
     }
+      + report.steps.map { step in
+        let from: Int64 = max(step.lastRight?.correctedNanoseconds ?? start, start)
+        return mark("discredited timestamps", min(from, step.time), step.time)
+      }
       + report.leaders.dropFirst().prefix(Outage.countMax).map {
         mark("election of node \($0.node.rawValue)", $0.time, $0.time)
       }
@@ -59,7 +64,9 @@ struct SkewPlots {
   }
 
   /// Seconds since the first stamp.
-  private func x(_ sample: SkewSample) -> Double { Double(sample.corrected &- start) * 1e-9 }
+  private func x(_ sample: SkewSample) -> Double {
+    Double(sample.time(after: report.steps) &- start) * 1e-9
+  }
 
   private var offsetPlot: LinePlot {
     let gap = (Double.nan, Double.nan, Double.nan)

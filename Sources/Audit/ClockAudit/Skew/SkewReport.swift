@@ -146,16 +146,16 @@ extension AgreedLog {
     let starts: [Int64] = scope.partStarts
     let journals = readJournals(during: scope.journalPeriod, byteCountMax: options.heldByteCountMax)
     let reader = StampReader(
-      subject, during: scope.period,
+      subject, in: scope,
       CausalityPass(
         journals, partStarts: starts, listed: options.affectedLimit, voters: scope.voters),
-      steps: try eraSteps(through: limit), in: files)
+      files)
     let heldByteCount = journals.reduce(0) { $0 + $1.byteCount }
     var outside: WitnessClocks = try witnessClocks(options)
     let outcomes: LedgerCounts? = try read(subject, in: scope, besides: heldByteCount) {
       header, records throws(AuditError) in
       try reader.take(header, records)
-      outside.compare(header, records, during: scope.period)
+      outside.compare(header, records, among: scope.selection)
       return .proceed
     }
     var stamps = try reader.finish()
@@ -163,11 +163,8 @@ extension AgreedLog {
     let known = Dictionary(
       uniqueKeysWithValues: journals.map { ($0.node, $0.knownMoments(options.limits)) })
     meter.begin(total: stamps.sortedByteCount, isEstimated: true, verb: "the log is read; sorted")
-    let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), journals, starts, options)
-    for skew in options.whatIf
-    where scope.period == nil && !clocks.contains(where: { $0.node == skew.node }) {
-      throw .unknownNode(skew.node, known: clocks.map(\.node))
-    }
+    let clocks = try nodeClocks(&stamps, known.mapValues(\.moments), journals, scope, options)
+    try requireNodes(options.whatIf.map(\.node), seen: clocks.map(\.node), through: limit)
     let payments = PaymentOrders(clocks: clocks, files: TemporaryFiles(files, meter: meter))
     let applied = try clocks.map { clock throws(AuditError) -> KnownPayments? in
       guard let journal = journals.first(where: { $0.node == clock.node }) else { return nil }
@@ -175,6 +172,10 @@ extension AgreedLog {
     }
     let found = try OrderFindings(stamps, payments, applied, options.affectedLimit, in: files)
     let start: Int64 = stamps.times?.lowerBound ?? 0
+    let steps: [EraStep] = scope.selection.steps
+    // The clock of a sandbox jumps on request, and nothing shows whether it was running meanwhile.
+    let outages: [Outage] =
+      isSandbox ? [] : Outage.all(clocks, journals, steps, isWhole: unreadJournals.isEmpty)
     let movedCount: Int = try payments.wronglyMovedCount()
     return SkewReport(
       nodes: clocks.map(\.skew), paymentCount: stamps.paymentCount, period: scope.period,
@@ -198,12 +199,28 @@ extension AgreedLog {
       effects: subject == .operation ? try effects(options, in: scope, start: start) : nil,
       statement: statement(isPendingShown: options.includesUncommitted), partStarts: starts,
       clocks: clocks, times: stamps.times, late: stamps.late + [stamps.lateCounts],
-      leaders: stamps.leaders,
-      outages: Outage.all(clocks, journals, isWhole: unreadJournals.isEmpty).filter {
-        scope.overlaps($0.times)
-      },
+      leaders: stamps.leaders.map { (steps.limited($0.time, at: $0.sequence), $0.node) },
+      outages: outages.filter { scope.overlaps($0.times) },
       overlaps: found.overlaps, densest: found.densest,
       affected: try self.payments(found.affected, stamps.paymentCounts, subject, scope))
+  }
+
+  /// Throws if the log has no timestamp of one of the nodes. `seen` are those of the report's
+  /// period, so the rest of the log is read only for another node.
+  private func requireNodes(
+    _ nodes: [NodeID], seen: [NodeID], through limit: LogIndex
+  ) throws(AuditError) {
+    var known: Set<NodeID> = Set(seen)
+    guard !known.isSuperset(of: nodes) else { return }
+    try forEachBatch(through: limit) { _, records in
+      var cursor = RecordCursor(records)
+      while let stamp = try? cursor.next(in: records)?.stamp(in: records) {
+        known.insert(stamp.node)
+      }
+      return known.isSuperset(of: nodes) ? .stop : .proceed
+    }
+    guard let unknown = nodes.first(where: { !known.contains($0) }) else { return }
+    throw .unknownNode(unknown, known: known.sorted())
   }
 
   /// Whether a step, or an event that it discredits, lies among the batches of the scope.
@@ -255,20 +272,20 @@ extension AgreedLog {
   /// Summarizes the stamps of each node, beside each other.
   private func nodeClocks(
     _ stamps: inout StampPass, _ known: [NodeID: [KnownMoment]], _ journals: [NodeJournal],
-    _ starts: [Int64],
-    _ options: SkewOptions
+    _ scope: SkewScope, _ options: SkewOptions
   ) throws(AuditError) -> [NodeClock] {
     let temporary = TemporaryFiles(files, meter: meter)
     var passes: [NodeClockPass] = []
     for number in 0...Int(NodeID.countMax) {
       guard let own = try stamps.stamps(of: number, in: temporary) else { continue }
       let (moments, drift) = (known[NodeID(UInt16(number))] ?? [], stamps.drifts[number])
-      let steps: [UInt32: Int64] = journals.first { $0.node.rawValue == number }?.hostSteps ?? [:]
+      let steps: [UInt32: Int64] =
+        journals.first { $0.node.rawValue == number }?.anchors.hostSteps ?? [:]
       let log: SyncLog = SyncLog(
         hostSteps: steps, predecessors: stamps.predecessors, options.limits)
       passes.append(
         NodeClockPass(
-          own, known: moments, starts: starts, reportedDrift: drift, syncLog: log, options,
+          own, known: moments, in: scope, reportedDrift: drift, syncLog: log, options,
           temporary))
     }
     return try together(passes, in: files) { $0.result() }.compactMap(\.self)
@@ -293,7 +310,7 @@ extension AgreedLog {
           while let record = try cursor.next(in: records), found.count < places.count {
             defer { sequence = sequence.next }
             guard subject.includes(record),
-              scope.contains(try record.stamp(in: records).correctedNanoseconds)
+              scope.selection.contains(try record.stamp(in: records), at: sequence)
             else { continue }
             if place == places[found.count], let view = try ClientRecord(record, in: records) {
               found.append(

@@ -1,6 +1,7 @@
 import Audit
 package import Bytes
 package import HybridTime
+import Ledger
 import SegmentLog
 
 /// Options of a skew report.
@@ -14,8 +15,6 @@ package struct SkewOptions: Sendable {
 
   /// If set, only events with these corrected times count, nanoseconds since 1970.
   package var period: Range<Int64>?
-  /// The first era of the period. The times of an earlier one may lie in the period too.
-  package var eraMin: UInt32 = 0
   /// If set, compare the payments' bounds with this tolerance.
   package var tolerance: ClockTolerance?
   /// Clock errors to inject, to show their effect on the order of payments.
@@ -96,6 +95,11 @@ struct SkewSample: BitwiseCopyable, Comparable, Sendable {
   /// By how much the system clock was certainly wrong, nanoseconds; not positive if that is open.
   var provenError: Int64 { provesOrder ? Int64(clamping: correction.magnitude) &- bound : 0 }
   var isDisciplined: Bool { status != ClockStatus.unsynchronized.rawValue }
+
+  /// Returns its corrected time, but not after a step that has discredited it.
+  func time(after steps: [EraStep]) -> Int64 {
+    isDiscredited ? steps.limited(corrected, at: EventSequence(sequence)) : corrected
+  }
 }
 
 /// A node's stamps in one part of the log's time.

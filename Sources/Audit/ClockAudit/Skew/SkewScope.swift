@@ -2,6 +2,7 @@ import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
+import Ledger
 import SegmentLog
 
 /// The part of a log that a skew report covers.
@@ -12,6 +13,8 @@ struct SkewScope: Sendable {
 
   /// The corrected times of the events that count, or nil for all.
   let period: Range<Int64>?
+  /// The events that count.
+  let selection: TimeSelection
   /// The first and the last batch that may have such events. `last` is zero if there is none.
   let first: LogIndex
   let last: LogIndex
@@ -44,12 +47,14 @@ extension AgreedLog {
   func scope(of options: SkewOptions, through limit: LogIndex) throws(AuditError) -> SkewScope {
     var first = base.firstIndex
     var last = limit
-    if let period = options.period {
-      let start: LogIndex = firstBatch(era: options.eraMin)
-      let found: ClosedRange<LogIndex>? = batches(during: period, from: start, through: limit)
+    let steps: [EraStep] = try eraSteps(through: lastIndex)
+    let selection = TimeSelection(options.period ?? .min ..< .max, steps: steps)
+    if options.period != nil {
+      let found: ClosedRange<LogIndex>? = batches(of: selection, through: limit)
       (first, last) = (found?.lowerBound ?? first, found?.upperBound ?? .zero)
     }
-    var scope = SkewScope(period: options.period, first: first, last: last, limit: limit)
+    var scope = SkewScope(
+      period: options.period, selection: selection, first: first, last: last, limit: limit)
     if let period = options.period, limit >= base.firstIndex {
       let begin: Int64 = try withBatch(base.firstIndex) { header, _ in header.correctedMin }
       let end: Int64 = try withBatch(limit) { header, _ in header.stamp.correctedNanoseconds }
@@ -64,10 +69,14 @@ extension AgreedLog {
         MembershipChange(firstOf: records)?.voters ?? []
       }
     }
-    let earliest: Int64 = try withBatch(first) { header, _ in header.correctedMin }
-    let latest: Int64 = try withBatch(last) { header, _ in header.correctedMax }
-    let start: Int64 = max(earliest, options.period?.lowerBound ?? .min)
+    let earliest: Int64 = try withBatch(first) { header, _ in
+      steps.limited(header.correctedMin, at: header.firstSequence)
+    }
+    let latest: Int64 = try withBatch(last) { header, _ in
+      steps.limited(header.correctedMax, at: header.firstSequence)
+    }
     let end: Int64 = min(latest, options.period?.upperBound ?? .max)
+    let start: Int64 = max(min(earliest, end), options.period?.lowerBound ?? .min)
     let count = Int64(max(1, options.bucketCount))
     let width: Int64 = max(1, max(0, end &- start) / count + 1)
     scope.partStarts = (0..<count).map { start &+ $0 &* width }

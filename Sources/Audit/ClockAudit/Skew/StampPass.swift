@@ -48,11 +48,12 @@ final class StampReader {
   private(set) var otherCount: UInt64 = 0
   /// What the order of the log says against the operations' timestamps.
   private(set) var model: TimeModel
-  /// The number of counted operations with a timestamp that claims a time and is discredited.
+  /// The number of counted operations with a discredited timestamp.
   private(set) var discreditedCount: Int = 0
   private var batchStamps: [Stamp] = []
   private let subject: SkewSubject
-  private let period: Range<Int64>?
+  /// Nil if all events count.
+  private let selection: TimeSelection?
   private let shared: SharedPass
   private let groups: HandledBehind<StampGroup>
   private var group = StampGroup()
@@ -64,11 +65,12 @@ final class StampReader {
   private var predecessors: [UInt64: SkewSample] = [:]
 
   init(
-    _ subject: SkewSubject, during period: Range<Int64>?, _ causality: CausalityPass,
-    steps: [EraStep], in files: some LogFileSystem
+    _ subject: SkewSubject, in scope: SkewScope, _ causality: CausalityPass,
+    _ files: some LogFileSystem
   ) {
-    model = TimeModel(steps: steps)
-    (self.subject, self.period) = (subject, period)
+    model = TimeModel(steps: scope.selection.steps)
+    self.subject = subject
+    selection = scope.period == nil ? nil : scope.selection
     let shared = SharedPass(StampPass(causality, TemporaryFiles(files)))
     self.shared = shared
     groups = HandledBehind(in: files) { group in shared.pass.withLock { $0.take(group) } }
@@ -85,7 +87,7 @@ final class StampReader {
       while let record = try cursor.next(in: records) {
         let stamp = try record.stamp(in: records)
         defer { sequence = sequence.next }
-        guard period == nil || admit(stamp, sequence) else { continue }
+        guard selection == nil || admit(stamp, sequence) else { continue }
         let isPayment = subject.includes(record)
         if record.isFromClient, !record.isPayment { otherCount += 1 }
         group.samples.append(
@@ -95,7 +97,7 @@ final class StampReader {
         group.samples[group.samples.count - 1].isDiscredited = isDiscredited
         if isPayment {
           paymentCount += 1
-          if isDiscredited, stamp.provesTime { discreditedCount += 1 }
+          if isDiscredited { discreditedCount += 1 }
           if stamp.reading != batchStamps.last?.reading { batchStamps.append(stamp) }
         } else if record.kind == .clockReport {
           drifts[Int(stamp.node.rawValue)] =
@@ -103,14 +105,14 @@ final class StampReader {
         }
       }
     }
-    if period?.contains(header.stamp.correctedNanoseconds) ?? true || !batchStamps.isEmpty {
+    let isInPeriod: Bool = selection?.contains(header.stamp, at: header.firstSequence) ?? true
+    if isInPeriod || !batchStamps.isEmpty {
       model.take(batch: header.stamp, operations: batchStamps)
     }
     group.batches.append(
       StampGroup.Batch(
         header: header, change: MembershipChange(firstOf: records), end: group.samples.count,
-        counts: group.samples.count > start
-          || period?.contains(header.stamp.correctedNanoseconds) ?? true))
+        counts: group.samples.count > start || isInPeriod))
     if group.samples.count >= Self.groupCount || group.batches.count >= Self.batchCountMax {
       handOver()
     }
@@ -119,7 +121,7 @@ final class StampReader {
   /// Returns whether a stamp is in the period, and remembers what a step is measured against.
   private func admit(_ stamp: Stamp, _ sequence: EventSequence) -> Bool {
     let node: Int = Int(stamp.node.rawValue)
-    guard period?.contains(stamp.correctedNanoseconds) == true else {
+    guard selection?.contains(stamp, at: sequence) == true else {
       skipped[node] = stamp
       return false
     }
@@ -181,7 +183,7 @@ struct StampPass: Sendable {
   private(set) var late: [LateCounts] = []
   private(set) var causality: CausalityPass
   /// The time of the first batch of each term, and its leader.
-  private(set) var leaders: [(time: Int64, node: NodeID)] = []
+  private(set) var leaders: [(time: Int64, node: NodeID, sequence: EventSequence)] = []
   private var term: Term = .zero
 
   fileprivate init(_ causality: CausalityPass, _ files: TemporaryFiles) {
@@ -208,7 +210,8 @@ struct StampPass: Sendable {
       start = batch.end
       guard batch.counts, batch.header.term > term else { continue }
       term = batch.header.term
-      leaders.append((batch.header.stamp.correctedNanoseconds, batch.header.stamp.node))
+      let stamp: Stamp = batch.header.stamp
+      leaders.append((stamp.correctedNanoseconds, stamp.node, batch.header.firstSequence))
     }
     try keep(group.samples)
   }

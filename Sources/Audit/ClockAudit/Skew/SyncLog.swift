@@ -140,6 +140,9 @@ package struct SyncLog: Sendable {
       if set != 0 { return .step(nanoseconds: set) }
       return .correction(nanoseconds: 0 &- jump)
     }
+    // A better measurement moves corrected time within the bounds, which proves no step.
+    let isMeasured: Bool = jump.magnitude <= last.bound.magnitude + sample.bound.magnitude
+    if isMeasured, last.isComparable, sample.isComparable { return nil }
     // A node calls its clock disrupted when the system clock jumps against the monotonic one, and
     // begins an epoch when it steps corrected time.
     if sample.status == ClockStatus.disrupted.rawValue || epochs == 0 && last.isDisciplined {
@@ -149,11 +152,15 @@ package struct SyncLog: Sendable {
   }
 }
 
-extension NodeJournal {
+extension [ClockAnchor] {
   /// For each epoch with a reading, how far the system clock has jumped against the monotonic one
   /// at its start, nanoseconds. The first epoch after a restart is left out, since that is unknown.
   var hostSteps: [UInt32: Int64] {
     var steps: [UInt32: Int64] = [:]
+    // A node writes the readings of the log's progress later than those of its clock sources.
+    let anchors: [ClockAnchor] = sorted {
+      ($0.process, $0.monotonic) < ($1.process, $1.monotonic)
+    }
     for (before, anchor) in zip(anchors, anchors.dropFirst()) where before.process == anchor.process
     {
       let jump: Int64 =

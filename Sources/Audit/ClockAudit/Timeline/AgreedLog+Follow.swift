@@ -13,7 +13,7 @@ extension AgreedLog {
     _ options: TimelineOptions, to writer: BufferedOutput, isEnding: () -> Bool,
     wait: () -> Void, reopen: () throws(AuditError) -> AgreedLog
   ) throws(AuditError) {
-    var pass = TimelinePass<Files>(options, writer)
+    var pass = TimelinePass<Files>(options, writer, steps: try eraSteps(through: lastIndex))
     let follower = try LogFollower(self, listing: .stepped)
     let take: LogFollower<Files>.Visit = { header, records, outcomes, ledger throws(AuditError) in
       try pass.take(header, records, outcomes, isCommitted: true, of: ledger)

@@ -18,13 +18,15 @@ extension AgreedLog {
     let groups: CertainOrder? =
       !options.groupsUncertain
       ? nil : try CertainOrder(self, through: limit, windowNanoseconds: options.windowNanoseconds)
-    for sentence in groups?.model.sentences ?? [] { note(sentence) }
     var pass = TimelinePass(
-      options, writer, journals: readers, pendingReason: finding.reason?.sentence, groups: groups)
+      options, writer, steps: try eraSteps(through: lastIndex), journals: readers,
+      pendingReason: finding.reason?.sentence, groups: groups)
     pass.selection.found = try search(options.filter, through: limit)
     try pass.begin()
     let end: PassEnd = try read(options, through: limit, into: &pass)
     try pass.end()
+    let steps: [EraStep] = pass.summary.discreditedCount > 0 ? pass.times.stepsInPeriod : []
+    for sentence in groups?.model.sentences ?? steps.map(\.sentence) { note(sentence) }
     let statement = statement(isPendingShown: options.showsUncommitted, of: options.account)
     let provenance = provenance(through: end.index, ledgerDigest: end.digest)
     let summary = pass.summary

@@ -12,7 +12,8 @@ extension AgreedLog {
 
   /// Whether the period of these options has few events, and can be read without those before it.
   package func hasSmallPeriod(_ options: TimelineOptions) -> Bool {
-    guard let first = part(for: options, through: lastIndex)?.lowerBound,
+    guard let steps = try? eraSteps(through: lastIndex),
+      let first = part(for: options, steps: steps, through: lastIndex)?.lowerBound,
       let start = header(at: first)?.firstSequence
     else { return false }
     return lastSequence.rawValue < start.rawValue + UInt64(TimelineOptions.smallCountMax)
@@ -22,7 +23,7 @@ extension AgreedLog {
   func read(
     _ options: TimelineOptions, through limit: LogIndex, into pass: inout TimelinePass<Files>
   ) throws(AuditError) -> PassEnd {
-    let part: ClosedRange<LogIndex>? = part(for: options, through: limit)
+    let part: ClosedRange<LogIndex>? = part(for: options, steps: pass.times.steps, through: limit)
     if let part, let count = options.last {
       return try readLastRows(count, options, in: part, into: &pass)
     }
@@ -69,18 +70,19 @@ extension AgreedLog {
 
   /// Returns the batches that concern the options' period, or nil if the log must be replayed from
   /// its beginning.
-  private func part(for options: TimelineOptions, through limit: LogIndex) -> ClosedRange<LogIndex>?
-  {
+  private func part(
+    for options: TimelineOptions, steps: [EraStep], through limit: LogIndex
+  ) -> ClosedRange<LogIndex>? {
     guard options.needsNoEarlierEvents, hasDerivedFiles, limit >= base.firstIndex else {
       return nil
     }
-    let era: LogIndex = firstBatch(era: options.eraMin)
-    let first: LogIndex? = batches(during: options.from..<Int64.max, from: era, through: limit)?
-      .lowerBound
+    let earlier = TimeSelection(.min..<options.to, steps: steps)
+    let later = TimeSelection(options.from..<Int64.max, steps: steps)
+    let first: LogIndex? = batches(of: later, through: limit)?.lowerBound
     // The timestamp of the batch before decides whether the first events are late.
     let start: LogIndex = max((first ?? limit).previous, base.firstIndex)
     let last: LogIndex? =
-      options.to == .max ? limit : batches(during: .min..<options.to, through: limit)?.upperBound
+      options.to == .max ? limit : batches(of: earlier, through: limit)?.upperBound
     return start...max(start, last ?? start)
   }
 
@@ -104,7 +106,7 @@ extension AgreedLog {
       }
       try pass.drainAll()
       let stamps: [Stamp]? = pass.lastStamps
-      let needed: LogIndex? = stamps.flatMap { firstBatch(notBefore: $0, options) }
+      let needed: LogIndex? = stamps.flatMap { firstBatch(notBefore: $0, options, pass.times) }
       if start == part.lowerBound || stamps != nil && needed ?? start >= start {
         try requireKnownNode(options, pass)
         given = pass
@@ -115,12 +117,16 @@ extension AgreedLog {
   }
 
   /// Returns the first batch that may have an event which comes after one of these in the timeline.
-  private func firstBatch(notBefore stamps: [Stamp], _ options: TimelineOptions) -> LogIndex? {
+  private func firstBatch(
+    notBefore stamps: [Stamp], _ options: TimelineOptions, _ times: TimeSelection
+  ) -> LogIndex? {
     guard options.order == .corrected, let era = stamps.map(\.hybrid.era).min(),
       let time = stamps.filter({ $0.hybrid.era == era }).map(\.correctedNanoseconds).min()
     else { return nil }
+    // A discredited event may belong to the period although its timestamp is after the end.
+    let end: Int64 = times.stepsInPeriod.isEmpty ? max(time, options.to) : .max
     let later: LogIndex? = batches(
-      during: time..<max(time, options.to), from: firstBatch(era: era), through: lastIndex)?
+      during: time..<end, from: firstBatch(era: era), through: lastIndex)?
       .lowerBound
     let nextEra: LogIndex = firstBatch { $0.stamp.hybrid.era > era }
     return min(later ?? nextEra, nextEra)

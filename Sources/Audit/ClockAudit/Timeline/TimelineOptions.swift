@@ -25,8 +25,6 @@ package struct TimelineOptions: Sendable {
   package var format = ReportFormat.table
   /// Earliest time to show, nanoseconds since 1970.
   package var from = Int64.min
-  /// The first era to show. The times of an earlier one may be later than ``from``.
-  package var eraMin: UInt32 = 0
   /// End of the shown time, exclusive, nanoseconds since 1970.
   package var to = Int64.max
   /// If set, show only payments from or to this account. UTF-8.
@@ -90,9 +88,8 @@ package struct TimelineOptions: Sendable {
     filter.id != nil || filter.principal != nil || !filter.operations.clauses.isEmpty
   }
 
-  /// Whether an event at that time is between ``from`` and ``to``. With the default of ``to`` there
-  /// is no upper limit.
-  func includes(_ time: Int64) -> Bool { time >= from && (time < to || to == .max) }
+  /// The times from ``from`` to ``to``.
+  var period: Range<Int64> { from..<max(from, to) }
 }
 
 /// The result of writing a timeline.
@@ -121,6 +118,8 @@ package struct TimelineSummary: Hashable, Sendable {
   package var concerningCount: UInt64 = 0
   /// Number of events shown, by the reference of their error bounds.
   var references = ReferenceCounts()
+  /// Number of events shown whose timestamps a clock step has discredited.
+  package var discreditedCount: UInt64 = 0
   /// Number of events from journals.
   package var journalCount: UInt64 = 0
 

@@ -27,6 +27,7 @@ struct TimelinePass<Files: LogFileSystem> {
   private static var sortedLimitMax: Int { 10_000 }
 
   private let options: TimelineOptions
+  let times: TimeSelection
   private var sources: [Source] = []
   /// For each node number the position in `sources`, or −1.
   private var sourceByNode = [Int16](repeating: -1, count: Int(NodeID.countMax) + 1)
@@ -56,16 +57,18 @@ struct TimelinePass<Files: LogFileSystem> {
   private var first: SmallestValues<Int64>?
 
   init(
-    _ options: TimelineOptions, _ writer: BufferedOutput, journals: [JournalReader<Files>] = [],
-    pendingReason: String? = nil, groups: CertainOrder? = nil
+    _ options: TimelineOptions, _ writer: BufferedOutput, steps: [EraStep],
+    journals: [JournalReader<Files>] = [], pendingReason: String? = nil, groups: CertainOrder? = nil
   ) {
     self.options = options
+    times = TimeSelection(options.period, steps: steps)
     selection = TimelineRows(options)
     last = options.last.map(LastRows.init)
     if options.order != .log, options.limit <= Self.sortedLimitMax {
       first = SmallestValues(countMax: options.limit + 1)
     }
-    printer = TimelinePrinter(options, writer, pendingReason: pendingReason, groups: groups)
+    printer = TimelinePrinter(
+      options, writer, steps: steps, pendingReason: pendingReason, groups: groups)
     for reader in journals {
       self.journals.append((reader, addSource(isJournal: true)))
     }
@@ -146,12 +149,14 @@ struct TimelinePass<Files: LogFileSystem> {
     let time = stamp.time(options.order)
     let number = source(of: stamp.node)
     sources[number].correction = stamp.reading.correctionNanoseconds
-    guard rows != nil || isCounted, options.includes(time), stamp.hybrid.era >= options.eraMin,
+    guard rows != nil || isCounted, times.contains(stamp, at: sequence, time: time),
       options.node.map({ $0 == stamp.node }) ?? true
     else { return }
     let position = position(of: stamp)
     if record.isFromClient, !options.isCut, options.order != .log {
-      printer.countOrder(position, tie: options.order == .hlc ? stamp.hybrid.logical : 0)
+      printer.countOrder(
+        options.order == .corrected ? time : position,
+        tie: options.order == .hlc ? stamp.hybrid.logical : 0)
     }
     guard let rows, first?.take(position) != false else { return }
     let held = HeldEvent(
@@ -309,7 +314,7 @@ struct TimelinePass<Files: LogFileSystem> {
       }
       if stamp.node == options.node { membersEver.insert(stamp.node) }
       let time = stamp.time(options.order)
-      guard options.includes(time),
+      guard times.contains(time),
         options.node.map({ $0 == stamp.node }) ?? true
       else { continue }
       // The largest logical counter marks a journal's event, which no event of the log has. The

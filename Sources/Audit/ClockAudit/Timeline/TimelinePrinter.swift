@@ -2,6 +2,7 @@ import LedgerRecords
 import Audit
 import Bytes
 import HybridTime
+import Ledger
 import PlainText
 import Reports
 import SegmentLog
@@ -10,6 +11,7 @@ import SegmentLog
 struct TimelinePrinter {
   private let options: TimelineOptions
   private let writer: BufferedOutput
+  private let steps: [EraStep]
   private var json = JSONWriter(capacity: 1024)
   private var csv: CSVLine
   private var line = TextLine()
@@ -28,9 +30,10 @@ struct TimelinePrinter {
   private let pendingReason: String?
 
   init(
-    _ options: TimelineOptions, _ writer: BufferedOutput, pendingReason: String? = nil,
-    groups: CertainOrder? = nil
+    _ options: TimelineOptions, _ writer: BufferedOutput, steps: [EraStep],
+    pendingReason: String? = nil, groups: CertainOrder? = nil
   ) {
+    self.steps = steps
     self.groups = groups
     self.pendingReason = pendingReason
     self.options = options
@@ -114,10 +117,15 @@ struct TimelinePrinter {
       isReceiver[receiver] = true
       summary.nodeCount += 1
     }
-    let line = EventLine(
+    var line = EventLine(
       entry: entry, lateness: lateness, isBehind: isBehind, isCommitted: batch.isCommitted,
       isJournal: batch.isJournal, index: batch.index, row: row)
     do throws(DecodeError) {
+      if !steps.isEmpty, !batch.isJournal {
+        let stamp: Stamp = try record.stamp(in: batch.records.span.bytes)
+        line.discredited = steps.interval(of: stamp, at: entry.key.sequence)
+        if line.discredited != nil { summary.discreditedCount += 1 }
+      }
       if groups != nil {
         countGroup(try record.stamp(in: batch.records.span.bytes), batch.stamp, entry.key)
       }
@@ -141,6 +149,8 @@ struct TimelinePrinter {
     let isJournal: Bool
     let index: LogIndex
     let row: EventRow
+    /// When the event was received, if a clock step has discredited its timestamp.
+    var discredited: ClosedRange<Int64>?
 
     var outcome: String { OutcomeCode(rawValue: entry.payload.outcome)?.name ?? "unknown" }
   }
@@ -182,6 +192,7 @@ struct TimelinePrinter {
       line.append(", clock ")
       line.append(stamp.reading.status.name)
     }
+    if let times = remarks.discredited { line.append(", \(times.discreditedRemark)") }
     if remarks.isBehind { line.append(", out of log order") }
     if !remarks.isCommitted { line.append(", pending") }
     if let lateness = remarks.lateness { line.append(", \(lateness.sentence)") }
@@ -205,7 +216,7 @@ struct TimelinePrinter {
     ["time", "sequence", "index", "journal"] + CSVLine.eventColumns + ["outcome"]
     + CSVLine.stampColumns + [
       "committed", "out_of_log_order", "late_by_ns", "operation_type", "member",
-    ] + CSVLine.detailColumns
+    ] + CSVLine.detailColumns + ["discredited"]
 
   private mutating func appendCSV(
     _ line: EventLine, _ record: Record, _ records: borrowing RawSpan
@@ -228,6 +239,7 @@ struct TimelinePrinter {
     csv.field(line.row.movement?.entry.type.name ?? "")
     csv.field(line.row.member.map { String($0) } ?? "")
     try csv.details(line.row, record, in: records)
+    csv.field(line.discredited == nil ? "" : "true")
     csv.end()
     writer.text.append(contentsOf: csv.bytes)
   }
@@ -263,6 +275,7 @@ struct TimelinePrinter {
     }
     json.key("stamp")
     stamp.write(to: &json)
+    line.discredited?.writeDiscredited(to: &json)
     if !line.isJournal {
       json.key("committed")
       json.boolean(line.isCommitted)
@@ -301,6 +314,8 @@ struct TimelinePrinter {
         "\(ReportText.grouped(summary.uncommittedCount)) pending",
         "at most \(ReportText.count(summary.heldCountMax, "event")) in memory",
       ]
+      + (summary.discreditedCount > 0
+        ? ["\(ReportText.grouped(summary.discreditedCount)) with a discredited time"] : [])
       + (options.showsJournals
         ? ["\(ReportText.grouped(summary.journalCount)) from journals"] : [])
       + (options.groupsUncertain

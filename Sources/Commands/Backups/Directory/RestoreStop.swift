@@ -2,6 +2,7 @@ import Audit
 package import Bytes
 package import Evidence
 import HybridTime
+import Ledger
 import LedgerRecords
 import SegmentLog
 import Trust
@@ -45,31 +46,60 @@ package struct RestoreStop {
     }
   }
 
+  /// The batches of a log that have no event after the limit.
+  struct Reach {
+    /// The last of these batches, and its last event.
+    var last = LogIndex.zero
+    var sequence = EventSequence.zero
+    /// Whether a batch after the limit follows them.
+    var isPassed: Bool = false
+    /// Why the next batch could not be read.
+    var failure: String?
+  }
+
+  /// Reads a log up to the limit. Throws if the limit is a time, and a clock step leaves it open
+  /// which events came before that.
+  func reach(
+    in log: AgreedLog<some LogFileSystem>, through end: LogIndex
+  ) throws(BackupProblem) -> Reach {
+    var reach = Reach()
+    var doubt: String?
+    do throws(AuditError) {
+      var steps: [EraStep] = []
+      if case .time = limit { steps = try log.eraSteps(through: log.lastIndex) }
+      try log.forEachBatch(through: end) { header, _ in
+        switch limit {
+        case .sequence(let limit): reach.isPassed = header.lastSequence > limit
+        case .time(let limit):
+          let times: ClosedRange<Int64>? = steps.interval(
+            of: header.stamp, batchStamp: header.stamp)
+          reach.isPassed = times?.upperBound ?? header.correctedMax > limit
+          if reach.isPassed, times?.contains(limit) == true {
+            doubt = steps.first { $0.discredits(header.stamp) }?.doubt(from: header.firstSequence)
+          }
+        }
+        guard !reach.isPassed else { return .stop }
+        reach.last = header.index
+        reach.sequence = header.lastSequence
+        return .proceed
+      }
+    } catch {
+      reach.failure = error.description
+    }
+    if let doubt { throw .notReached(doubt) }
+    return reach
+  }
+
   /// Returns the checkpoint for the copy `log` of a backup that ends with `end`. `unread` says why
   /// the copy lacks a part, if that is known.
   func checkpoint<Files: LogFileSystem>(
     in log: AgreedLog<Files>, of backup: String, end: FoundCheckpoint, unread: String?
   ) throws(BackupProblem) -> SignedNote {
-    var last = LogIndex.zero
-    var sequence = EventSequence.zero
-    var isPassed = false
-    var cause = unread ?? log.base.fault?.sentence
-    do throws(AuditError) {
-      try log.forEachBatch(through: end.checkpoint.index) { header, _ in
-        isPassed =
-          switch limit {
-          case .sequence(let limit): header.lastSequence > limit
-          case .time(let limit): header.fields.correctedMax > limit
-          }
-        if !isPassed {
-          last = header.index
-          sequence = header.lastSequence
-        }
-        return isPassed ? .stop : .proceed
-      }
-    } catch {
-      cause = unread ?? error.description
-    }
+    let reach: Reach = try reach(in: log, through: end.checkpoint.index)
+    let last: LogIndex = reach.last
+    let sequence: EventSequence = reach.sequence
+    let cause: String? = unread ?? reach.failure ?? log.base.fault?.sentence
+    var isPassed: Bool = reach.isPassed
     if case .sequence(sequence) = limit { isPassed = true }
     if !isPassed, last < end.checkpoint.index || damage != nil {
       throw .notReached(
@@ -103,5 +133,15 @@ package struct RestoreStop {
           + "first run.")
     }
     return note
+  }
+}
+
+extension EraStep {
+  /// Says why a time does not select a place among the discredited events from `first` on.
+  fileprivate func doubt(from first: EventSequence) -> String {
+    let last: UInt64 = events.upperBound.rawValue
+    return "events \(min(first.rawValue, last)) to \(last) may lie on either side of that time. "
+      + "\(sentence) Pass a sequence instead: --until \(first.rawValue - 1) omits all of them, and "
+      + "--until \(last + 1) keeps them and the step."
   }
 }

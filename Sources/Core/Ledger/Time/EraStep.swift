@@ -18,14 +18,17 @@ package struct StampedEvents: Sendable {
 /// clocks were ahead.
 ///
 /// The log does not say since when. They can only have jumped ahead where the log's time has a gap
-/// of that size, and where the leader or its clock's epoch changed. Without such a gap, they may
-/// always have been wrong.
+/// of that size, and where the leader or its clock's epoch changed. Such a gap may also be an
+/// outage of clocks that were already wrong, so it counts as the jump only if the leader ran on, or
+/// if it matches the step closely. Without any gap, the clocks may always have been wrong.
 ///
-/// HAZARD: if the cluster was down for longer than the step while its clocks were already wrong,
-/// that outage is taken for the jump, and the timestamps before it count as right.
+/// HAZARD: an outage of wrong clocks that matches the step closely is taken for the jump, and the
+/// timestamps before it count as right.
 package struct EraStep: Sendable {
   /// The most batches that are read to find the gaps of all steps.
   private static let readCountMax: Int = 1 << 14
+  /// A gap matches a step closely if it is longer by at most one part in so many.
+  private static let matchDivisor: Int64 = 20
 
   /// The timestamp of the batch that began the era.
   package let stamp: Stamp
@@ -35,6 +38,9 @@ package struct EraStep: Sendable {
   package let nanoseconds: Int64
   /// The timestamp of the last batch before those events; nil if they begin with the log.
   package let lastRight: Stamp?
+  /// If a gap may be either the jump or an outage, it limits how late the timestamps are. This is
+  /// that limit in nanoseconds. Invariant: it is nil if there is a ``lastRight``.
+  let errorMax: Int64?
 
   /// Returns the steps of a log with these events, in order. `read` returns the batch that has an
   /// event. It is called only twice if the log has one era.
@@ -55,13 +61,13 @@ package struct EraStep: Sendable {
       let size = Int64(
         clamping: Int128(before.stamp.hybrid.wallNanoseconds)
           - Int128(after.stamp.hybrid.wallNanoseconds))
-      let right: StampedEvents? = try lastBeforeJump(
+      let (right, errorMax) = try lastBeforeJump(
         of: size, from: first, through: before, notAfter: after.stamp, &readsLeft, read)
       let start: EventSequence = right?.events.upperBound.next ?? events.lowerBound
       steps.append(
         EraStep(
           stamp: after.stamp, events: start...before.events.upperBound, nanoseconds: size,
-          lastRight: right?.stamp))
+          lastRight: right?.stamp, errorMax: errorMax))
       last = before
     }
     return steps.reversed()
@@ -74,14 +80,15 @@ package struct EraStep: Sendable {
     return to > from + 1 ? EventSequence(from + (to - from) / 2) : nil
   }
 
-  /// The last batch that a jump of about `size` may have followed.
+  /// Returns the last batch before a jump of about `size`, or else the ``errorMax``.
   private static func lastBeforeJump<E: Error>(
     of size: Int64, from first: StampedEvents, through last: StampedEvents, notAfter step: Stamp,
     _ readsLeft: inout Int, _ read: (EventSequence) throws(E) -> StampedEvents
-  ) throws(E) -> StampedEvents? {
+  ) throws(E) -> (right: StampedEvents?, errorMax: Int64?) {
     // The first clock that jumps moves the log's time a little, and a majority moves it the rest.
     let gapMin = Int128(size - min(size / 2, 1_000_000_000))
     var open: [(low: StampedEvents, high: StampedEvents)] = [(first, last)]
+    var errorMax: Int64?
     while let (low, high) = open.popLast(), readsLeft > 0 {
       let from: HybridTimestamp = low.stamp.hybrid
       let to: HybridTimestamp = high.stamp.hybrid
@@ -97,9 +104,20 @@ package struct EraStep: Sendable {
       } else if isOneEra,
         low.stamp.node != high.stamp.node || low.stamp.reading.epoch != high.stamp.reading.epoch
       {
-        return low
+        let gap: Int64 = to.wallNanoseconds.minus(from.wallNanoseconds)
+        if high.stamp.isOfSameRun(as: low.stamp) || gap.minus(size) <= size / matchDivisor {
+          return (low, nil)
+        }
+        errorMax = errorMax ?? gap.plus(TimeModel.flightNanosecondsMax)
       }
     }
-    return nil
+    return (nil, errorMax)
+  }
+}
+
+extension Stamp {
+  /// Returns whether one process made both timestamps. A restart skips many epochs.
+  fileprivate func isOfSameRun(as earlier: Stamp) -> Bool {
+    node == earlier.node && reading.epoch &- earlier.reading.epoch <= 16
   }
 }

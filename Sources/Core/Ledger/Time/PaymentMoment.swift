@@ -35,6 +35,9 @@ package struct PaymentMoment: Hashable, Sendable {
 
   /// The corrected time of a later step of the log's time, if that discredits its timestamps.
   var steppedAt: Int64?
+  /// The corrected times between which it was then received. They are known even if no timestamp
+  /// proves a time.
+  package internal(set) var discredited: ClosedRange<Int64>?
 
   /// The hybrid time of the payment's batch, in nanoseconds since 1970, but not after such a step.
   /// Within an era it never goes back.

@@ -156,24 +156,21 @@ package struct TimeModel: Sendable {
   /// When an event was received.
   package func moment(of stamp: Stamp, batchStamp: Stamp) -> PaymentMoment {
     var moment: PaymentMoment = momentInEra(of: stamp, batchStamp: batchStamp)
+    guard !steps.isEmpty else { return moment }
     for step in steps where step.discredits(batchStamp) {
-      moment.steppedAt = moment.limited(step.stamp.correctedNanoseconds)
-      guard moment.latest != nil else { continue }
-      let limits: (earliest: Int64?, latest: Int64) = limits(of: step)
-      moment.earliest = limits.earliest.flatMap { limit in moment.earliest.map { min($0, limit) } }
-      moment.latest = moment.latest.map { min($0, limits.latest) }
+      guard moment.latest != nil else { break }
+      let earliest: Int64? = step.earliest(of: stamp) { interval(of: $0)?.lowerBound }
+      moment.earliest = earliest.flatMap { limit in moment.earliest.map { min($0, limit) } }
+      moment.latest = moment.latest.map { min($0, latest(of: step)) }
       moment.proof = .logOrder
     }
+    moment.discredited = steps.interval(of: stamp, batchStamp: batchStamp)
+    moment.steppedAt = steps.lazy.filter { $0.discredits(batchStamp) }.map(\.time).min()
     return moment
   }
 
-  /// The interval of all events that a step has discredited.
-  private func limits(of step: EraStep) -> (earliest: Int64?, latest: Int64) {
-    (
-      step.lastRight.flatMap(interval(of:))?.lowerBound.minus(Self.flightNanosecondsMax),
-      interval(of: step.stamp)?.upperBound ?? .max
-    )
-  }
+  /// The latest time of all events that a step has discredited.
+  private func latest(of step: EraStep) -> Int64 { interval(of: step.stamp)?.upperBound ?? .max }
 
   /// The certainty that all operations of a stretch have at `time`; nil if they may differ.
   func certainty(of stretch: TimeStretch, at time: Int64) -> MomentCertainty? {
@@ -189,23 +186,17 @@ package struct TimeModel: Sendable {
       if one.times.widened(by: margin).contains(time) { certainty = nil }
     }
     for step in steps where step.events.overlaps(stretch.events) && certainty != .undatable {
-      let limits: (earliest: Int64?, latest: Int64) = limits(of: step)
+      let earliest: Int64? =
+        step.errorMax.map(claimed.lowerBound.minus)
+        ?? step.lastRight.flatMap(interval(of:))?.lowerBound.minus(Self.flightNanosecondsMax)
       let isWithin: Bool = step.events.hull(stretch.events) == step.events
-      if time >= limits.latest, isWithin, loneNode != nil || stretch.isDatable {
+      if time >= latest(of: step), isWithin, loneNode != nil || stretch.isDatable {
         certainty = .certain
-      } else if certainty == .after, time >= limits.earliest ?? .min {
+      } else if certainty == .after, time >= earliest ?? .min {
         certainty = nil
       }
     }
     return certainty
-  }
-}
-
-extension EraStep {
-  /// Whether the events of a batch with this timestamp are among ``events``.
-  package func discredits(_ batchStamp: Stamp) -> Bool {
-    batchStamp.hybrid.era < stamp.hybrid.era
-      && lastRight.map { $0.hybrid < batchStamp.hybrid } ?? true
   }
 }
 

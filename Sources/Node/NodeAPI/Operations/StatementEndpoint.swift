@@ -131,11 +131,18 @@ extension Endpoint {
         try times?.events(from: period.lowerBound, to: nil)?.lowerBound,
         before.first { $0.is != .certain && $0.is != .undatable }?.events.lowerBound,
       ]
-      let ends = [
-        try times?.events(from: nil, to: period.upperBound)?.upperBound,
-        after.last { $0.is != .after && $0.is != .undatable }?.events.upperBound,
-        model.steps.last { $0.stamp.correctedNanoseconds < period.upperBound }?.events.upperBound,
-      ]
+      let discredited: [EventSequence?] = try model.steps.map { step in
+        guard let claimed = step.claimedTimes(during: period) else { return nil }
+        return try times?.events(from: nil, to: claimed.upperBound).map {
+          min($0.upperBound, step.events.upperBound)
+        }
+      }
+      let ends =
+        discredited + [
+          try times?.events(from: nil, to: period.upperBound)?.upperBound,
+          after.last { $0.is != .after && $0.is != .undatable }?.events.upperBound,
+          model.steps.last { $0.stamp.correctedNanoseconds < period.upperBound }?.events.upperBound,
+        ]
       let first = starts.compactMap { $0.map { EventSequence($0.rawValue - 1) } }.min() ?? end
       return (first, max(first, ends.compactMap(\.self).max() ?? first))
     }
