@@ -46,6 +46,12 @@ final class GrowingLogs<Files: LogFileSystem>: Sendable {
     return try? BatchHeader.decode(at: 0, in: bytes.span.bytes)
   }
 
+  /// Returns whether a log has a segment that begins after a batch.
+  func hasSegment(after index: LogIndex, in directory: String) -> Bool {
+    let names: [String] = (try? files.list(directory)) ?? []
+    return names.contains { SegmentID(fileName: $0)?.firstIndex ?? .zero > index }
+  }
+
   /// Remembers where a committed batch is.
   func note(_ header: BatchHeader, at place: LogPlace) {
     segments.withLock { segments in

@@ -30,6 +30,8 @@ package final class LogFollower<Files: LogFileSystem> {
   private var opener = BatchOpener()
   /// The last batch that was applied.
   private var last: Read?
+  /// Whether the visitor wants no further batch.
+  private var isStopped: Bool = false
 
   /// Prepares to follow the directories of `log` from their first batch on.
   package init(_ log: AgreedLog<Files>, listing: EntryListing) throws(AuditError) {
@@ -55,11 +57,30 @@ package final class LogFollower<Files: LogFileSystem> {
     throw .replaced(last.header.index)
   }
 
-  /// Applies the rest of the batches that `log` proves committed.
+  /// Applies the rest of the batches that `log` proves committed. Throws if one of them is damaged
+  /// or missing in all its directories.
   package func finish(with log: AgreedLog<Files>, _ visit: Visit) throws(AuditError) {
-    while ledger.index < log.committed,
+    while ledger.index < log.committed, !isStopped,
       try advance(in: log.base.source.log, committed: log.committed, visit)
     {}
+    guard !isStopped else { return }
+    if ledger.index < log.committed { try log.withBatch(ledger.index.next) { _, _ in } }
+    if ledger.index <= log.lastIndex { try log.requireEnd() }
+  }
+
+  /// Whether a log continues after a batch that none can supply. That is damage, because an
+  /// unfinished write is always the last thing in a log.
+  package var isBlocked: Bool {
+    var end: Read? = last
+    while let next = try? read(after: end, preferring: nil).last { end = next }
+    let due: LogIndex = end?.header.index.next ?? LogIndex(1)
+    return logs.directories.contains { directory in
+      logs.hasSegment(after: due, in: directory)
+        || starts(after: end).contains { start in
+          let bytes: [UInt8] = logs.bytes(at: start, count: Self.pieceByteCount, in: directory)
+          return laterBatch(after: 0, in: bytes.span.bytes)?.header.index ?? .zero > due
+        }
+    }
   }
 
   private func advance(
@@ -68,7 +89,7 @@ package final class LogFollower<Files: LogFileSystem> {
     var ahead: [Read] = []
     var committed: LogIndex = known
     repeat {
-      let piece: [Read] = try read(after: ahead.last ?? last, in: directory)
+      let piece: [Read] = try read(after: ahead.last ?? last, preferring: directory)
       guard !piece.isEmpty else { break }
       ahead += piece
       committed = piece.reduce(committed) { max($0, $1.header.commit) }
@@ -79,18 +100,32 @@ package final class LogFollower<Files: LogFileSystem> {
       logs.note(batch.header, at: batch.place)
       try ledger.apply(batch.header, records.span.bytes, &outcomes)
       last = batch
-      guard try visit(batch.header, records.span.bytes, outcomes, ledger.state) == .proceed else {
-        break
-      }
+      isStopped = try visit(batch.header, records.span.bytes, outcomes, ledger.state) == .stop
+      if isStopped { break }
     }
     return ledger.index > before
   }
 
+  /// Returns some batches that continue `previous`, from any log if the preferred one has none.
+  private func read(after previous: Read?, preferring own: String?) throws(AuditError) -> [Read] {
+    for directory in logs.directories.filter({ $0 == own }) + logs.directories.filter({ $0 != own })
+    {
+      let found: [Read] = try read(after: previous, in: directory)
+      if !found.isEmpty { return found }
+    }
+    return []
+  }
+
+  /// Returns the places at which the batch after `previous` may be.
+  private func starts(after previous: Read?) -> [LogPlace] {
+    let index: LogIndex = previous?.header.index.next ?? LogIndex(1)
+    return [previous?.next, LogPlace(segment: SegmentID(index))].compactMap(\.self)
+  }
+
   /// Returns some whole batches that continue `previous`, in its segment or in the next one.
   private func read(after previous: Read?, in directory: String) throws(AuditError) -> [Read] {
-    let index: LogIndex = previous?.header.index.next ?? LogIndex(1)
     var hash: Digest256 = previous?.header.hash ?? .zero
-    for start in [previous?.next, LogPlace(segment: SegmentID(index))].compactMap(\.self) {
+    for start in starts(after: previous) {
       let bytes: [UInt8] = logs.bytes(at: start, count: Self.pieceByteCount, in: directory)
       var found: [Read] = []
       var offset: Int = 0

@@ -8,7 +8,8 @@ extension AgreedLog {
   /// Writes the timeline of the committed events, and goes on while the logs grow.
   ///
   /// `wait` pauses for a tenth of a second whenever there is no new batch. Once `isEnding` returns
-  /// true, `reopen` opens the logs again, for the last batches that are committed.
+  /// true, `reopen` opens the logs again, for the last batches that are committed. It also does
+  /// that if a batch stays unreadable. Before an error, the rows that wait are still written.
   package func followTimeline(
     _ options: TimelineOptions, to writer: BufferedOutput, isEnding: () -> Bool,
     wait: () -> Void, reopen: () throws(AuditError) -> AgreedLog
@@ -20,18 +21,34 @@ extension AgreedLog {
     }
     try pass.begin()
     if options.last != nil { try follower.finish(with: self, take) }
-    var idleCount: Int = 0
-    while !pass.summary.hasMore, !isEnding() {
-      idleCount = try follower.advance(take) ? 0 : idleCount + 1
-      guard idleCount > 0 else { continue }
-      if idleCount == Self.idleCountMax { try pass.releaseIfAlone() }
-      try pass.showLastRows()
-      try writing { () throws(OutputError) in try writer.flush() }
-      wait()
+    var failure: AuditError?
+    do throws(AuditError) {
+      var idleCount: Int = 0
+      var isCaughtUp: Bool = false
+      while !pass.summary.hasMore, !isEnding() {
+        idleCount = try follower.advance(take) ? 0 : idleCount + 1
+        guard idleCount > 0 else { continue }
+        if !exchange(&isCaughtUp, with: true) { try follower.finish(with: self, take) }
+        if idleCount.isMultiple(of: Self.idleCountMax), follower.isBlocked {
+          try follower.finish(with: try reopen(), take)
+        }
+        if idleCount == Self.idleCountMax { try pass.releaseIfAlone() }
+        try pass.showLastRows()
+        try writing { () throws(OutputError) in try writer.flush() }
+        wait()
+      }
+      if !pass.summary.hasMore {
+        let log: AgreedLog = try reopen()
+        try follower.finish(with: log, take)
+        for step in try log.eraSteps(through: log.committed) { note(step.sentence) }
+      }
+    } catch {
+      if case .output = error { throw error }
+      failure = error
     }
-    if !pass.summary.hasMore { try follower.finish(with: try reopen(), take) }
     try pass.finish()
     try writing { () throws(OutputError) in try writer.flush() }
+    if let failure { throw failure }
   }
 
   /// After so many pauses without a batch, no operation of a single node is still in flight.
