@@ -75,6 +75,14 @@ package struct BookCalendar: Hashable, Sendable {
     return max(zone.day(at: time), firstOpen(after: closings.count))
   }
 
+  /// Returns the booking date of an event that a ledger has just applied.
+  package func day(of event: AppliedEvent, in records: borrowing RawSpan) -> Day {
+    let given: Day? =
+      event.record.hasValueDate(in: records) ? event.operation(in: records)?.valueDate : nil
+    return day(
+      of: event.sequence, time: event.stamp(in: records).correctedNanoseconds, valueDate: given)
+  }
+
   /// Returns the closing that made a day final, or nil if none had done so by the given event.
   package func closing(of day: Day, by sequence: EventSequence = EventSequence(.max)) -> Closing? {
     closings.dropFirst(partition(closings.count) { closings[$0].through < day }).first

@@ -43,6 +43,10 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
   case notSealed(String)
   /// The directories belong to several clusters; each string names a directory and its cluster.
   case severalClusters([String])
+  /// Two directories have no event in common, although their clusters have one name.
+  case otherLedger(String, String)
+  /// The directory that was given as the old history continues a restore of the other one.
+  case swapped(restored: String, original: String)
   /// One node's log is certainly committed from this batch on, but the most recent log differs
   /// there or ends before it.
   case contradicted(index: LogIndex, certain: String, other: String)
@@ -103,6 +107,12 @@ package enum AuditError: Error, Sendable, CustomStringConvertible {
     case .severalClusters(let places):
       "The directories are from several clusters (\(places.joined(separator: "; "))): "
         + "specify directories of one cluster."
+    case .otherLedger(let one, let other):
+      "\(one) and \(other) have no event in common, so they belong to different ledgers. One of "
+        + "them was bootstrapped instead of restored."
+    case .swapped(let restored, let original):
+      "\(restored) has a restore mark that \(original) lacks, so it is the new history. Specify "
+        + "the old one first."
     case .contradicted(let index, let certain, let other):
       "\(certain) records batch \(index.rawValue) as committed, but the more recent log of "
         + "\(other) does not contain it: the two logs are different histories. Run verify on "
@@ -136,10 +146,10 @@ extension AuditError {
   package var status: AuditStatus {
     if otherVersion?.isNewer == true { return .newerVersion }
     return switch self {
-    case .severalClusters: .otherLog
+    case .severalClusters, .otherLedger: .otherLog
     case .contradicted: .fault
     case .cut, .incomplete: .cut
-    case .unknownNode: .usage
+    case .unknownNode, .swapped: .usage
     case .noSources, .file, .emptyDirectory, .notALog, .nothingLogged, .unreadable, .ledger,
       .record, .replaced,
       .beyondEnd, .beyondLastEvent, .archiveDiffers, .archiveIsNode, .notSealed, .evidence, .output,

@@ -28,7 +28,7 @@ package enum AuditStatus: Int32, CaseIterable, Sendable {
   case notApplied = 10
   /// The claims of a segment are false. That says nothing against the log.
   case falseClaims = 11
-  /// `diff` has listed something that the new history lacks.
+  /// `diff` has found that the new history lacks something, or ends in another state.
   case lost = 12
   /// The command was called wrongly.
   case usage = 64

@@ -1,5 +1,9 @@
 import ArgumentParser
 import Audit
+import CommandKit
+import FoundationEssentials
+import LedgerRecords
+import PlainText
 import Reports
 import TerminalKit
 
@@ -11,10 +15,11 @@ struct DiffCommand: ParsableCommand {
     discussion: Help.text(
       example: "syncpay-audit diff old/node1 data/node1",
       """
-      An operation that was sent again is not lost if its contents, outcome and amounts are the \
-      same. The old history's pending batches count too. What was sent again counts only \
-      once it is committed. The exit status is 0 if nothing is listed, and otherwise 12. Do not \
-      resend an operation that was rejected, because it could now move money.
+      It lists the applied operations that are lost, and compares the accounts, holds, figures of \
+      each day, closings, rules and permissions to which both histories lead. What only the new \
+      history has is omitted. The old history's pending batches count too. What was sent again \
+      counts only once it is committed. The exit status is 0 if nothing is lost and the states are \
+      equal, and otherwise 12.
       """,
       page: "Recovery"))
 
@@ -30,6 +35,12 @@ struct DiffCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Another node with the new history; repeatable.", valueName: "dir"))
   var alsoNew: [String] = []
 
+  @Option(
+    help: ArgumentHelp(
+      "Write the requests of the lost operations to this file, for 'syncpay resend'.",
+      valueName: "file"))
+  var resend: String?
+
   @Option(help: "Output format: table, json, csv or html.")
   var format = ReportFormat.table
 
@@ -39,11 +50,23 @@ struct DiffCommand: ParsableCommand {
     let before: AgreedLog<AuditFiles> = try openLogs([old] + alsoOld)
     let after: AgreedLog<AuditFiles> = try openLogs([new] + alsoNew)
     defer { for log in [before, after] { printNotes(log) } }
+    let now = Int64(Date.now.timeIntervalSince1970 * 1e9)
     let difference: LogDifference = try syncpay_audit.run { () throws(AuditError) in
-      try LogDifference(old: before, new: after)
+      try LogDifference(old: before, new: after, now: now)
     }
     Terminal.endProgress()
+    if let resend { try write(difference.missing, to: resend) }
     try text.write(difference, as: format)
     if !difference.isEmpty { throw ExitCode(AuditStatus.lost) }
+  }
+
+  private func write(_ operations: [ClientOperation], to path: String) throws {
+    var json = JSONWriter()
+    for operation in operations {
+      OperationRequest(operation).write(to: &json)
+      json.endLine()
+    }
+    try writeFile(json.bytes, to: path)
+    Terminal.complain("note: \(path) has \(ReportText.count(operations.count, "request")).")
   }
 }

@@ -54,7 +54,7 @@ struct Syncpay: AsyncParsableCommand {
         subcommands: [
           StatusCommand.self, DoctorCommand.self, MembersCommand.self, LeaderCommand.self,
           PolicyCommand.self, ClockCommand.self, BackupCommand.self, RestoreCommand.self,
-          UpgradeCommand.self,
+          ResendCommand.self, UpgradeCommand.self,
         ]),
       CommandGroup(
         name: "Security",

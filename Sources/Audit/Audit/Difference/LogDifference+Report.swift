@@ -32,7 +32,8 @@ extension LogDifference.Loss {
     return event + [
       "transaction_id": operation.id.text, "type": operation.typeName,
       "principal": operation.principal, "outcome": old.outcome.code.name, "amounts": old.sums.json,
-      "difference": kind?.rawValue, "new": instead,
+      "difference": kind?.rawValue, "new": instead, "request": OperationRequest(operation),
+      "day": day,
     ]
   }
 }
@@ -52,21 +53,43 @@ extension LogDifference: Report {
 
   private var summary: [String] {
     var lines: [String] = [
-      commonTime.map {
-        "The last common event is \(common.rawValue). Both histories are the same up to "
-          + "\(ReportText.time($0))."
-      } ?? "The histories have no event in common."
+      "The last common event is \(common.rawValue). Both histories are the same up to "
+        + "\(ReportText.time(commonTime))."
     ]
     if repeatedCount > 0 {
       lines.append(
-        "Sent again with the same result: \(ReportText.count(repeatedCount, "operation")).")
+        "Sent again with the same outcome and amounts: "
+          + "\(ReportText.count(repeatedCount, "operation")).")
     }
-    guard !isEmpty else { return lines + ["Nothing was lost."] }
+    if !rejected.isEmpty {
+      lines.append(
+        "Rejected in the old history, and so no loss: "
+          + "\(ReportText.count(rejected.count, "request")).")
+    }
+    if onlyNewCount > 0 {
+      lines.append(
+        "The comparison of states leaves out the effects of "
+          + "\(ReportText.count(onlyNewCount, "event")) that only the new history has.")
+    }
+    guard !isEmpty else {
+      return lines + [
+        "Nothing was lost. Both histories lead to the same accounts, holds, figures of each day, "
+          + "closings, rules and permissions."
+      ]
+    }
+    if !states.isEmpty {
+      lines.append("The states differ in \(ReportText.count(states.count, "value")).")
+    }
+    return operations.isEmpty && changes.isEmpty ? lines : lines + lossSummary
+  }
+
+  private var lossSummary: [String] {
     let missingCount: Int = operations.count { $0.new == nil }
-    lines.append(
+    var lines: [String] = [
       "Lost: \(ReportText.count(missingCount, "operation")) and "
         + "\(ReportText.count(changes.count, "change")) of rules, permissions or keys. Decided "
-        + "differently: \(ReportText.count(operations.count - missingCount, "operation")).")
+        + "differently: \(ReportText.count(operations.count - missingCount, "operation"))."
+    ]
     for (name, sums) in [("old", sums.old), ("new", sums.new)] where !sums.text.isEmpty {
       lines.append("Their sums in the \(name) history: \(sums.text).")
     }
@@ -78,9 +101,8 @@ extension LogDifference: Report {
     return lines
   }
 
-  package var sections: [ReportSection] {
-    let losses: [Loss] = (operations + changes).sorted { $0.old.sequence < $1.old.sequence }
-    let table = ReportTable(
+  private func table(of losses: [Loss]) -> ReportTable {
+    ReportTable(
       [
         ("sequence", .right), ("time", .left), ("event", .left), ("principal", .left),
         ("outcome", .left), ("money", .left), ("in the new history", .left), ("remark", .left),
@@ -93,9 +115,44 @@ extension LogDifference: Report {
           .text(loss.instead), loss.isPending ? "possibly acknowledged" : "",
         ]
       })
+  }
+
+  /// The tables that follow the losses. Each is left out if it has no row.
+  private var details: [ReportSection] {
+    var sections: [ReportSection] = []
+    if !states.isEmpty {
+      let table = ReportTable(
+        [("kind", .left), ("of", .left), ("property", .left), ("old", .left), ("new", .left)],
+        states.map {
+          [$0.kind.rawValue, $0.subject, $0.property, $0.old, $0.new].map(ReportCell.text)
+        })
+      sections.append(ReportSection(heading: "Differences of the states", table: table))
+    }
+    if case let redated = redated, !redated.isEmpty {
+      let table = ReportTable(
+        [("old day", .left), ("event", .left)],
+        redated.map { [.text($0.day?.description ?? ""), .text($0.old.text)] })
+      sections.append(
+        ReportSection(
+          heading: "Operations that would land on another day",
+          sentences: ["They have no value date. Sent again now, they are booked on \(today)."],
+          table: table))
+    }
+    guard !rejected.isEmpty else { return sections }
+    return sections + [
+      ReportSection(
+        heading: "Rejected requests",
+        sentences: ["Do not send these again, because they could now move money."],
+        table: table(of: rejected))
+    ]
+  }
+
+  package var sections: [ReportSection] {
+    let losses: [Loss] = (operations + changes).sorted { $0.old.sequence < $1.old.sequence }
     return [
       ReportSection(role: .verdict(isEmpty ? .good : .wrong), sentences: summary),
-      ReportSection(role: isEmpty ? .facts : .plain, table: table),
+      ReportSection(role: losses.isEmpty ? .facts : .plain, table: table(of: losses)),
+    ] + details + [
       ReportSection(
         heading: "The old history",
         sentences: statements.old.lines + provenances.old.lines.dropFirst()),
@@ -114,8 +171,10 @@ extension LogDifference: Report {
     }
     return [
       "lost": !isEmpty, "summary": summary, "last_common_sequence": common,
-      "last_common_time": commonTime.map(TimeText.exact), "sent_again": repeatedCount,
+      "last_common_time": TimeText.exact(commonTime), "sent_again": repeatedCount,
       "operations": operations.map(\.json), "changes": changes.map(\.json),
+      "rejected": rejected.map(\.json), "states": states, "only_new": onlyNewCount,
+      "other_day": redated.compactMap { $0.old.operation?.id.text },
       "old": history(statements.old, provenances.old, sums.old),
       "new": history(statements.new, provenances.new, sums.new),
     ]

@@ -1,7 +1,8 @@
+import Books
 import Bytes
 import HybridTime
 import Ledger
-import LedgerRecords
+package import LedgerRecords
 import SegmentLog
 
 /// What one history of a ledger has and another one lacks, as after a restore.
@@ -20,6 +21,8 @@ package struct LogDifference: Sendable {
     let isPending: Bool
     /// The new history's operation with the same id.
     var new: LoggedEvent?
+    /// Its day in the old books, if it moved money there and has no value date.
+    var day: Day?
 
     /// Nil if the new history has decided the same operation in the same way.
     var kind: Kind? {
@@ -32,25 +35,84 @@ package struct LogDifference: Sendable {
       }
       return isSame ? nil : .otherAmounts
     }
+
+    /// Whether the old history rejected the request, and the new one has not applied it either.
+    var hadNoEffect: Bool {
+      old.outcome.code.isRejection && (new?.outcome.code != .applied || kind == .otherContents)
+    }
   }
 
-  /// The last event that both histories have; zero if they have none in common.
+  /// The last event that both histories have.
   let common: EventSequence
   /// The corrected time of the last common batch, in nanoseconds since 1970.
-  let commonTime: Int64?
+  let commonTime: Int64
+  /// The applied operations that are lost, and those that were decided differently.
   private(set) var operations: [Loss] = []
-  /// The lost changes of rules, permissions, keys and members.
+  /// The lost requests that had no effect.
+  private(set) var rejected: [Loss] = []
+  /// The lost changes of rules, permissions, keys and members that still matter.
   private(set) var changes: [Loss] = []
+  /// How the states at the ends of both histories differ.
+  private(set) var states: [StateDifference] = []
   /// The number of operations that were sent again, with the same result.
   private(set) var repeatedCount: Int = 0
+  /// The number of operations and changes that only the new history has, if states were compared.
+  private(set) var onlyNewCount: Int = 0
+  /// The day on which an operation without a value date would be booked now.
+  private(set) var today: Day = .first
   let statements: (old: CommittedStatement, new: CommittedStatement)
   let provenances: (old: Provenance, new: Provenance)
 
-  /// Whether nothing was lost.
-  package var isEmpty: Bool { operations.isEmpty && changes.isEmpty }
+  /// Whether nothing was lost, and both histories lead to the same state.
+  package var isEmpty: Bool { operations.isEmpty && changes.isEmpty && states.isEmpty }
 
-  /// Compares two histories. Memory grows with the events that only the old one has.
-  package init<Files>(old: AgreedLog<Files>, new: AgreedLog<Files>) throws(AuditError) {
+  /// The applied operations that the new history lacks, in their order.
+  package var missing: [ClientOperation] {
+    operations.filter { $0.new == nil }.compactMap(\.old.operation).map { given in
+      var operation: ClientOperation = given
+      // A later sequence means another event in the new history. It is not in the fingerprint.
+      if var closing = operation.content.closing, closing.unchangedSince ?? .zero > common {
+        closing.unchangedSince = nil
+        operation.content = closing
+      }
+      return operation
+    }
+  }
+
+  /// The missing operations that would be booked on another day if they were sent again now.
+  var redated: [Loss] { operations.filter { $0.new == nil && $0.day ?? today != today } }
+
+  /// Compares two histories. `now` is the current time in nanoseconds since 1970. Memory grows with
+  /// the events that only the old one has, and with the accounts that either has used since.
+  package init<Files>(old: AgreedLog<Files>, new: AgreedLog<Files>, now: Int64) throws(AuditError) {
+    let (last, hasForked) = try Self.lastCommonBatch(old, new)
+    common = last.lastSequence
+    commonTime = last.stamp.correctedNanoseconds
+    statements = (old.statement(isPendingShown: true), new.statement())
+    provenances = (old.provenance(through: old.lastIndex), new.provenance(through: new.committed))
+    guard last.index < old.lastIndex else { return }
+    // What the old log has too is committed or not in both.
+    let end: LogIndex = max(new.committed, last.index)
+    var comparison = HistoryComparison(
+      old: try old.calendar(through: old.lastIndex) ?? BookCalendar(),
+      new: try new.calendar(through: end) ?? BookCalendar())
+    let before: ReplayedLedger = try collect(from: old, after: last.index, &comparison)
+    let after: ReplayedLedger = try compare(with: new, in: last.index...end, &comparison)
+    if hasForked, before.state.cluster.restores.supersedes(after.state.cluster.restores) {
+      throw .swapped(restored: old.base.source.label, original: new.base.source.label)
+    }
+    let time: Int64 = try new.withBatch(end) { header, _ in header.stamp.correctedNanoseconds }
+    today = comparison.days.new.day(of: EventSequence(.max), time: max(now, time), valueDate: nil)
+    try comparison.days.addCommon(of: old, through: last.index)
+    states = try comparison.differences(before.state, after.state, on: Day(at: time), in: old)
+    let settings = (old: before.state.cluster.settings, new: after.state.cluster.settings)
+    changes.removeAll { settings.old[$0.old.subject] == settings.new[$0.old.subject] }
+  }
+
+  /// Returns the last batch that both logs have, and whether each has others after it.
+  private static func lastCommonBatch<Files>(
+    _ old: AgreedLog<Files>, _ new: AgreedLog<Files>
+  ) throws(AuditError) -> (BatchHeader, hasForked: Bool) {
     guard old.base.cluster == new.base.cluster else {
       throw .severalClusters(
         [old, new].map {
@@ -61,57 +123,73 @@ package struct LogDifference: Sendable {
       try log.requireBeginning()
       try log.requireEnd()
     }
-    let shared: LogIndex =
-      firstDivergence(old.base, new.base)?.previous ?? min(old.lastIndex, new.lastIndex)
-    let last: BatchHeader? =
-      shared == .zero ? nil : try old.withBatch(shared) { header, _ in header }
-    common = EventSequence((last?.sequenceAfter.rawValue ?? 1) - 1)
-    commonTime = last?.stamp.correctedNanoseconds
-    statements = (old.statement(isPendingShown: true), new.statement())
-    provenances = (old.provenance(through: old.lastIndex), new.provenance(through: new.committed))
-    guard shared < old.lastIndex else { return }
-    try collect(from: old, after: shared)
-    if shared < new.committed, !isEmpty { try compare(with: new, after: shared) }
+    let fork: LogIndex? = firstDivergence(old.base, new.base)
+    let shared: LogIndex = fork?.previous ?? min(old.lastIndex, new.lastIndex)
+    guard shared > .zero else { throw .otherLedger(old.base.source.label, new.base.source.label) }
+    return (try old.withBatch(shared) { header, _ in header }, fork != nil)
   }
 
   private mutating func collect(
-    from log: AgreedLog<some LogFileSystem>, after shared: LogIndex
-  ) throws(AuditError) {
+    from log: AgreedLog<some LogFileSystem>, after shared: LogIndex,
+    _ comparison: inout HistoryComparison
+  ) throws(AuditError) -> ReplayedLedger {
     let committed: LogIndex = log.committed
-    try log.forEachDecision(after: shared, through: log.lastIndex) { event in
-      let loss = Loss(old: event, isPending: event.index > committed)
-      if event.operation == nil { changes.append(loss) } else { operations.append(loss) }
+    return try log.forEachDecision(after: shared, through: log.lastIndex) { event in
+      comparison.take(old: event)
+      var loss = Loss(old: event, isPending: event.index > committed)
+      guard let operation = event.operation else {
+        if event.expiredHold == nil { changes.append(loss) }
+        return
+      }
+      if operation.valueDate == nil, event.entries.contains(where: \.entry.type.movesMoney) {
+        loss.day = event.day(in: comparison.days.old)
+      }
+      operations.append(loss)
     }
   }
 
+  /// `batches` begin with the last common one.
   private mutating func compare(
-    with log: AgreedLog<some LogFileSystem>, after shared: LogIndex
-  ) throws(AuditError) {
+    with log: AgreedLog<some LogFileSystem>, in batches: ClosedRange<LogIndex>,
+    _ comparison: inout HistoryComparison
+  ) throws(AuditError) -> ReplayedLedger {
     var places: [TransactionID: Int] = [:]
     for (place, loss) in operations.enumerated() {
       if let id = loss.old.operation?.id { places[id] = place }
     }
-    try log.forEachDecision(after: shared, through: log.committed) { event in
+    let ledger: ReplayedLedger = try log.forEachDecision(
+      after: batches.lowerBound, through: batches.upperBound
+    ) { event in
+      var isOnlyNew: Bool = false
       if let id = event.operation?.id {
         if let place = places[id] { operations[place].new = event }
-      } else {
-        match(change: event)
+        isOnlyNew = places[id].map { operations[$0].hadNoEffect } ?? true
+      } else if event.expiredHold == nil {
+        isOnlyNew = !match(change: event)
       }
+      if isOnlyNew, !event.outcome.code.isRejection { onlyNewCount += 1 }
+      comparison.take(new: event, isOnlyNew: isOnlyNew)
     }
     changes.removeAll { $0.new != nil }
     repeatedCount = operations.count { $0.kind == nil }
     operations.removeAll { $0.kind == nil }
+    rejected = operations.filter(\.hadNoEffect)
+    operations.removeAll(where: \.hadNoEffect)
+    return ledger
   }
 
-  /// Notes that the new history has made a change again. That undoes the later ones of the same
-  /// rule or principal, which must then be made once more.
-  private mutating func match(change event: LoggedEvent) {
+  /// Notes that the new history has made a change again, and returns whether it has. That undoes
+  /// the later ones of the same rule or principal, which must then be made once more.
+  private mutating func match(change event: LoggedEvent) -> Bool {
     let same: [Int] = changes.indices.filter { changes[$0].old.isSameChange(as: event) }
-    guard let place = same.first(where: { changes[$0].new == nil }) ?? same.last else { return }
+    guard let place = same.first(where: { changes[$0].new == nil }) ?? same.last else {
+      return false
+    }
     changes[place].new = event
     for later in changes.indices[(place + 1)...] where changes[later].old.subject == event.subject {
       changes[later].new = nil
     }
+    return true
   }
 }
 
@@ -119,31 +197,19 @@ extension LoggedEvent {
   /// Whether both make the same change, whoever asked for it.
   fileprivate func isSameChange(as other: LoggedEvent) -> Bool {
     guard case .access(let one)? = change, case .access(let two)? = other.change else {
-      return text == other.text
+      return change?.requested(by: "").content.text == other.change?.requested(by: "").content.text
     }
     return one.action == two.action
-  }
-
-  /// What the change sets.
-  fileprivate var subject: String {
-    if case .policy(let policy)? = change { return policy.key.name }
-    if case .zone? = change { return "zone" }
-    guard case .access(let access)? = change else { return "members" }
-    return switch access.action {
-    case .setRules(let principal, _): "rules of \(principal)"
-    case .addKey(let key): "key \(key.id)"
-    case .removeKey(let id): "key \(id)"
-    }
   }
 }
 
 extension AgreedLog {
-  /// Replays the log, and calls `visit` with the first request of each id after a batch, and with
-  /// each change of the cluster.
+  /// Replays the log, and calls `visit` with the first request of each id after a batch, with each
+  /// expiry, and with each change of the cluster.
   fileprivate func forEachDecision(
     after shared: LogIndex, through limit: LogIndex, _ visit: (LoggedEvent) -> Void
-  ) throws(AuditError) {
-    _ = try replay(through: limit, listing: .all) { header, records, outcomes, ledger in
+  ) throws(AuditError) -> ReplayedLedger {
+    try replay(through: limit, listing: .all) { header, records, outcomes, ledger in
       guard header.index > shared else { return .proceed }
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
@@ -151,7 +217,7 @@ extension AgreedLog {
         let counts: Bool =
           event.record.isFromClient
           ? event.outcome.original == .zero
-          : kind?.type.changesCluster == true && kind != .restoreMark
+          : event.hasEntries || kind?.type.changesCluster == true && kind != .restoreMark
         if counts { visit(LoggedEvent(event, of: header, records, ledger)) }
       }
       return .proceed

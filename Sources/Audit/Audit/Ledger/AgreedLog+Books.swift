@@ -64,10 +64,7 @@ extension AgreedLog {
       var events = AppliedEvents(records, outcomes)
       while let event = events.next(in: records, of: ledger) {
         guard event.movesMoney else { continue }
-        let given =
-          event.record.hasValueDate(in: records) ? event.operation(in: records)?.valueDate : nil
-        let day = calendar.day(
-          of: event.sequence, time: event.stamp(in: records).correctedNanoseconds, valueDate: given)
+        let day: Day = calendar.day(of: event, in: records)
         for step in ledger.movements(of: event) {
           let units = step.entry.minorUnits
           sums[step.sender, default: PeriodSums()].add(

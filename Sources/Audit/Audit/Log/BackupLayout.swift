@@ -14,6 +14,8 @@ package enum BackupLayout {
   package static let earlierName = "checkpoints"
   /// The folder with a node's saved state, which has a signed list of its own.
   package static let stateName: String = "state"
+  /// The file in a restored data directory that lists the operations which were left out.
+  package static let leftOutName: String = "left-out.jsonl"
   /// All names that a backup's directory may have.
   package static let names = [
     listName, SegmentClaims.directoryName, logName, checkpointName, policyName, successionName,

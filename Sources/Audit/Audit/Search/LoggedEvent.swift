@@ -1,3 +1,4 @@
+import Books
 package import Bytes
 package import HybridTime
 package import Ledger
@@ -35,6 +36,14 @@ package struct LoggedEvent: Sendable {
     entries = ledger.entries(of: event)
     text = (try? event.record.content(in: records).text) ?? ""
     change = operation == nil ? try? LogEvent(event.record, in: records) : nil
+  }
+
+  /// The hold that the event has ended, if it is an expiry.
+  var expiredHold: StepID? { if case .expiry(let expiry)? = change { expiry.hold } else { nil } }
+
+  /// Returns the event's day in the books.
+  func day(in calendar: BookCalendar) -> Day {
+    calendar.day(of: sequence, time: stamp.correctedNanoseconds, valueDate: operation?.valueDate)
   }
 
   /// What the event has moved, and how it has changed what is reserved, in minor units.

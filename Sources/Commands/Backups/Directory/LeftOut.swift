@@ -17,7 +17,7 @@ package struct LeftOut: Sendable {
   }
 
   /// The file in the data directory with a line of JSON for each operation.
-  package static let fileName = "left-out.jsonl"
+  package static let fileName = BackupLayout.leftOutName
   private static let firstIDCountMax = 20
 
   /// The number of operations, without repetitions of an id.
@@ -97,9 +97,7 @@ package struct LeftOut: Sendable {
     json.key("status")
     json.string(event.outcome.code.isRejection ? "rejected" : event.outcome.code.name)
     json.key("request")
-    json.beginObject()
-    operation.content.write(to: &json, ShownFields(.text))
-    json.endObject()
+    OperationRequest(operation).write(to: &json)
     json.endObject()
     json.endLine()
   }

@@ -66,11 +66,7 @@ extension Annotation: OperationContent {
     writer.optional(approvedFingerprint) { $0.integer($1) }
   }
 
-  package var text: String {
-    "annotate \(target.text) with "
-      + pairs.pairs.map { "\(ReportText.safe($0.key))=\(ReportText.safe($0.value))" }
-      .joined(separator: ", ")
-  }
+  package var text: String { "annotate \(target.text) with \(pairs.words)" }
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("operation", utf8: target.bytes)

@@ -83,7 +83,7 @@ extension CaptureOperation: MoneyOperation {
     hold.write("hold", to: &json)
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
-    rest?.write(to: &json, shown.steps.first?.sender.currency, as: shown.amounts)
+    rest?.write(to: &json, shown.steps.first?.sender.currency, shown)
     json.member("final", isFinal)
     json.member(isForced: isForced)
     json.member("reference", utf8: reference)

@@ -56,7 +56,7 @@ extension ClosePeriod: EntrylessOperation {
 
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("through", through.description)
-    json.member("zone", zone.name)
+    if !shown.isRequest { json.member("zone", zone.name) }
     if let unchangedSince { json.member("unchanged_since", unchangedSince.rawValue) }
   }
 

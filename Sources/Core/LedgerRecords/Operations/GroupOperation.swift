@@ -186,7 +186,8 @@ extension GroupOperation: OperationContent {
       let steps = shown.steps.filter { $0.entry.step?.member == place }
       json.object {
         $0.member("type", type(of: members[place]).name)
-        members[place].write(to: &$0, ShownFields(shown.amounts, steps: steps))
+        members[place].write(
+          to: &$0, shown.isRequest ? shown : ShownFields(shown.amounts, steps: steps))
       }
     }
     // With the visible legs, the total would disclose what the hidden ones took.

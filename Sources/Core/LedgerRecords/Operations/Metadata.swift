@@ -20,6 +20,11 @@ package struct Metadata: Hashable, Sendable {
   /// Invariant: the pairs are sorted by key, and no key occurs twice.
   package let pairs: [Pair]
 
+  /// The pairs for display.
+  package var words: String {
+    pairs.map { "\(ReportText.safe($0.key))=\(ReportText.safe($0.value))" }.joined(separator: ", ")
+  }
+
   /// Creates empty metadata.
   package init() { pairs = [] }
 

@@ -216,11 +216,13 @@ extension PaymentOperation: MoneyOperation {
   package func write(to json: inout JSONWriter, _ shown: ShownFields) {
     json.member("sender", utf8: sender.name)
     json.member("receiver", utf8: receiver.name)
-    if rest == nil || shown.moved != nil {
+    if shown.isRequest, isAll {
+      json.member("amount", "all")
+    } else if rest == nil || shown.moved != nil {
       json.key("amount")
       json.amount(shown.moved ?? minorUnits, sender.currency, as: shown.amounts)
     }
-    rest?.write(to: &json, sender.currency, as: shown.amounts)
+    rest?.write(to: &json, sender.currency, shown)
     json.key("currency")
     json.string(sender.currency.appendCode)
     json.member("reference", utf8: reference)

@@ -86,7 +86,7 @@ extension RefundOperation: MoneyOperation {
     payment.write("payment", to: &json)
     if shown.steps.isEmpty { amount?.write(to: &json, as: shown.amounts) }
     json.members(ofSteps: shown.steps, as: shown.amounts)
-    rest?.write(to: &json, shown.steps.first?.sender.currency, as: shown.amounts)
+    rest?.write(to: &json, shown.steps.first?.sender.currency, shown)
     json.member(isForced: isForced)
     json.member("reference", utf8: reference)
     metadata?.write(to: &json)

@@ -74,8 +74,9 @@ package enum RestAmount: Hashable, Sendable {
 
   /// Writes the members `rest` and `amount_max`. A response never has `"amount": "rest"`, because
   /// clients read that field as a number.
-  func write(to json: inout JSONWriter, _ currency: Currency?, as style: AmountStyle) {
-    json.member("rest", true)
+  func write(to json: inout JSONWriter, _ currency: Currency?, _ shown: ShownFields) {
+    let style: AmountStyle = shown.amounts
+    if shown.isRequest { json.member("amount", Self.word) } else { json.member("rest", true) }
     switch self {
     case .whole: break
     case .atMost(let cap): cap.write("amount_max", in: currency, to: &json, as: style)

@@ -17,6 +17,15 @@ package struct ShownFields {
   /// The positions of the members that the reader may not see.
   let hiddenMembers: Set<Int>
   private let firstUnits: Int128?
+  /// Whether the fields are written as a client sends them.
+  private(set) var isRequest: Bool = false
+
+  /// The fields of an ``OperationRequest``.
+  static var request: ShownFields {
+    var fields = ShownFields(.text)
+    fields.isRequest = true
+    return fields
+  }
 
   /// Creates the fields for a caller that knows only `moved`, the minor units of the first step.
   package init(
