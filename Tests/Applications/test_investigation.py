@@ -87,6 +87,47 @@ def test_explain_shows_an_operation_with_its_family_and_its_principal(guarded):
     assert audit("explain", data, "--id=nothing")[0]["operation"] is None
 
 
+def test_explain_names_the_leg_and_the_account_as_it_was_within_the_batch(start):
+    cluster = start(1, lenient=False)
+    legs = payment("bank", "shop"), payment("ann", "shop", "8", reference="second")
+    sent = [
+        {"type": "open_account", "account": "bank", "floor": "unlimited"},
+        *({"type": "open_account", "account": name} for name in ("ann", "shop")),
+        payment("bank", "ann", "10"),
+        payment("ann", "shop", "3", type="hold", transaction_id="order"),
+        group(*legs, transaction_id="bill", metadata={"table": "7"}),
+        {"type": "change_account", "account": "ann", "state": "frozen"},
+        {"type": "capture", "hold": "order", "transaction_id": "sale"},
+        {"type": "change_account", "account": "ann", "state": "open"},
+        payment("bank", "ann", "50"),
+    ]
+    operate(cluster.http(), sent)
+    stop(cluster)
+    [report] = audit("explain", *directories(cluster), "--id=bill")
+    figures = [report["rejected_for"][key] for key in ("account", "balance", "available", "floor")]
+    assert figures == ["ann", "10.00", "7.00", "0.00"] and report["operation"]["member"] == 1
+    assert {"Metadata: table=7", "Reference of leg 1: second"} < set(report["summary"])
+    [report] = audit("explain", *directories(cluster), "--id=sale")
+    assert [report["rejected_for"][key] for key in ("account", "state")] == ["ann", "frozen"]
+
+
+def test_changes_of_rules_have_their_principal(guarded):
+    node = guarded(3, lenient=False)
+    node.client("ops", "policy", "operate")
+    cluster, env = node.cluster, ENVIRONMENT | {"SYNCPAY_API_KEY": node.keys["ops"]}
+    # Two of the nodes forward the request to the leader.
+    for n, url in enumerate(cluster.urls):
+        run(f"{BIN}/syncpay", "policy", "set", "retain.days", str(n + 1), f"--node={url}", env=env)
+    run(f"{BIN}/syncpay", "policy", "set", "books.zone", "Etc/GMT-1", f"--node={url}", env=env)
+    node.admin("policy", "set", "retain.days", "9")
+    stop(cluster)
+    expected = [f"policy: retain.days = {n}, by ops" for n in (1, 2, 3)]
+    for command in "timeline", "find":
+        rows = audit(command, *directories(cluster), "--principal=ops")
+        changes = [row["change"] for row in rows]
+        assert changes == [*expected, "policy: books.zone = Etc/GMT-1, by ops"]
+
+
 def test_explain_names_the_wrong_clock_and_the_refusals(start):
     [report] = audit("explain", ROOT / "data/skewed", "--id=order-ann")
     assert "Node 2's system clock was fast" in report["clocks"][0]
@@ -277,6 +318,60 @@ def test_follow_shows_a_single_nodes_payment_and_ends_after_a_restore(start, tmp
             assert follower.wait(60) == 2
         finally:
             follower.kill()
+    assert "payments received by 1 of 1 node" in output.read_text()
+    stop(cluster)
+    assert "restore mark" in run(AUDIT, "explain", *directories(cluster), "--id=lost")
+
+
+def test_follow_reads_around_damage_or_fails_with_its_rows(start, tmp_path):
+    cluster = start(1, "segment.bytes_max=65536")
+    cluster.pay("oldest")
+    cluster.fill(5)
+    cluster.pay("newest")
+    stop(cluster)
+    copies = [shutil.copytree(*directories(cluster), tmp_path / name) for name in "abc"]
+    segments = [sorted((copy / "log").iterdir()) for copy in copies]
+    flip(segments[0][2])
+    segments[1][3].unlink()
+    segments[2][-1].unlink()
+    for copy in copies:
+        ordinary = subprocess.run([AUDIT, "timeline", copy], check=False, capture_output=True)
+        assert ordinary.returncode != 0
+        assert "oldest" in run(AUDIT, "timeline", copy, "--follow", status=ordinary.returncode)
+        said = run(AUDIT, "timeline", copy, "--follow", "--last=5", status=ordinary.returncode)
+        assert "applied" not in said
+    output = tmp_path / "followed"
+    command = [AUDIT, "timeline", *copies[:2], "--follow"]
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as follower:
+        try:
+            eventually(lambda: "newest" in output.read_text())
+            follower.send_signal(signal.SIGINT)
+            assert follower.wait(60) == 0
+        finally:
+            follower.kill()
+
+
+def test_follow_notices_damage_in_what_is_written_later(start, tmp_path):
+    cluster = start(1)
+    cluster.pay("early")
+    stop(cluster)
+    copy = shutil.copytree(*directories(cluster), tmp_path / "copy")
+    cluster.restart()
+    for id in "damaged", "later", "last":
+        cluster.pay(id)
+    stop(cluster)
+    [path], [grown] = (copy / "log").iterdir(), cluster.files("log")
+    rest = grown.read_bytes()[path.stat().st_size :].replace(b"damaged", b"Damaged")
+    output = tmp_path / "followed"
+    command = [AUDIT, "timeline", copy, "--follow"]
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as follower:
+        try:
+            eventually(lambda: "early" in output.read_text())
+            with path.open("ab") as log:
+                log.write(rest)
+            assert follower.wait(60) == 2
+        finally:
+            follower.kill()
 
 
 @pytest.mark.parametrize("count", [0, 2, 4, 9])
@@ -363,7 +458,8 @@ def test_diff_lists_what_a_restore_has_lost_until_it_is_made_again(start, tmp_pa
         shutil.copytree(new, tmp_path / rules[-1])
     [report] = audit("diff", tmp_path / "annotate", tmp_path / "pay", status=12)
     assert [one["text"] for one in report["changes"]] == ["(access: shop may annotate)"]
-    assert "no event in common" in run(AUDIT, "diff", old, ROOT / "data/skewed", status=12)
+    assert "different ledgers" in run(AUDIT, "diff", old, ROOT / "data/skewed", status=7)
+    assert "the old one first" in run(AUDIT, "diff", new, old, status=64)
 
 
 def test_verify_names_a_damaged_footer_and_not_the_refund_that_needed_it(start):

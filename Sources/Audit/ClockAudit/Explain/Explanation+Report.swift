@@ -13,18 +13,25 @@ extension Explanation: Report {
 
   private var summary: [String] {
     guard let (event, moment) = decided else {
-      return [
-        "The log has no operation with the id \(id.text), so it was not applied up to its end."
-      ]
+      let absence: String = "The log has no operation with the id \(id.text)"
+      guard restoreNotes.isEmpty else { return ["\(absence)."] + restoreNotes }
+      return ["\(absence), so it was not applied up to its end."]
     }
     let stamp: Stamp = event.stamp
     let reading: ClockReading = stamp.reading
     let sender: String = event.operation?.principal ?? "A client without a principal"
-    let reason: String = event.outcome.rejection.map { ": \($0.reason)" } ?? ""
-    var lines: [String] = [
-      "\(event.text)",
+    let reason: String =
+      event.outcome.rejection.map {
+        ($0.member.map { " in leg \($0), counted from 0" } ?? "")
+          + ": \($0.reason(naming: cause?.account))"
+      } ?? ""
+    var lines: [String] = [event.text] + (event.operation.map(Self.texts) ?? [])
+    lines += [
       "Outcome: \(event.outcome.code.name)\(reason)\(reason.hasSuffix(".") ? "" : ".") It is event "
-        + "\(event.sequence.rawValue), and \(isCommitted(event) ? "committed" : "pending").",
+        + "\(event.sequence.rawValue), and \(isCommitted(event) ? "committed" : "pending")."
+    ]
+    if let cause { lines.append(cause.sentence) }
+    lines += [
       "\(sender) sent it through node \(stamp.node.rawValue).",
       "Corrected time: \(TimeText.text(nanoseconds: stamp.correctedNanoseconds)) ± "
         + "\(ReportText.bound(reading.boundNanoseconds)) (\(reading.status.name), "
@@ -32,6 +39,9 @@ extension Explanation: Report {
       "System clock: \(TimeText.text(nanoseconds: reading.rawNanoseconds)), corrected by "
         + "\(ReportText.duration(reading.correctionNanoseconds, signed: true)).",
     ]
+    if let times = moment.discredited {
+      return lines + ["A clock step has discredited that timestamp. It was \(times.receivedWords)."]
+    }
     guard moment.proof != .stamp else { return lines }
     let limits: [String] = [
       moment.earliest.map { "not before \(ReportText.time($0))" },
@@ -43,6 +53,18 @@ extension Explanation: Report {
         : "That timestamp proves nothing."
           + (limits.isEmpty ? "" : " It was received \(limits.joined(separator: ", and "))."))
     return lines
+  }
+
+  /// The references and the metadata of an operation and of its legs.
+  private static func texts(of operation: ClientOperation) -> [String] {
+    let legs: [(owner: String, content: any OperationContent)] =
+      operation.isGroup ? operation.members.enumerated().map { (" of leg \($0)", $1) } : []
+    return ([("", operation.content)] + legs).flatMap { owner, content in
+      [
+        content.reference.map { "Reference\(owner): \(ReportText.safe($0))" },
+        content.metadata.map { "Metadata\(owner): \($0.words)" },
+      ].compactMap(\.self)
+    }
   }
 
   /// What went on within a minute of the operation.
@@ -125,7 +147,8 @@ extension Explanation: Report {
       ? "Not checked: no journal was given."
       : "\(ReportText.count(refusals.count, "refusal")) in "
         + "\(ReportText.count(journalCount, "journal")). "
-        + "A node does not name the ids of a refused batch request."
+        + "The journals do not have requests that were invalid, or that lacked credentials or a "
+        + "permission, and they do not name the ids of a refused batch request."
     return ReportSection(
       "Refusals", [read], [("time", .left), ("node", .right), ("reason", .left)],
       refusals.map {
@@ -142,6 +165,8 @@ extension Explanation: Report {
       "transaction_id": event.operation?.id.text, "type": event.operation?.typeName ?? "expiry",
       "principal": event.operation?.principal, "text": event.text,
       "outcome": event.outcome.code.name,
+      "request": event.operation.map(OperationRequest.init),
+      "member": event.outcome.rejection?.member,
       "reason": event.outcome.rejection?.reason, "stamp": StampMembers(event.stamp),
       "entries": event.entries.map { one -> JSONMembers in
         let decimals = one.account.currency.exponent
@@ -158,7 +183,7 @@ extension Explanation: Report {
     let interval: JSONMembers? = decided?.moment.json
     let found: JSONMembers = [
       "transaction_id": id.text, "summary": summary, "operation": decided.map { members($0.event) },
-      "received": interval,
+      "received": interval, "rejected_for": cause,
       "related": related.map {
         ["relation": $0.relation.rawValue, "event": members($0.event)] as JSONMembers
       },

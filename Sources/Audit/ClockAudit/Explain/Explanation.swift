@@ -33,6 +33,10 @@ package struct Explanation: Sendable {
   fileprivate(set) var journalCount: Int = 0
   /// Nil if the log has no such operation.
   fileprivate(set) var surroundings: Surroundings?
+  /// Nil unless the operation was rejected because of an account.
+  fileprivate(set) var cause: RejectionCause?
+  /// What restores may have done to an operation that the log lacks.
+  fileprivate(set) var restoreNotes: [String] = []
   let statement: CommittedStatement
   fileprivate(set) var provenance: Provenance
 }
@@ -69,7 +73,10 @@ extension AgreedLog {
         let found: Surroundings = try surroundings(of: event, members: members)
         made.surroundings = found
         made.decided = (event, found.moment)
+        made.cause = try cause(ofRejected: event, related: made.related.map(\.event))
       }
+    } else {
+      made.restoreNotes = try restoreNotes(about: id)
     }
     made.provenance = provenance(through: lastIndex)
     return made
