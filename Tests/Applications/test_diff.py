@@ -170,3 +170,26 @@ def test_resend_stops_before_a_request_that_would_use_up_its_id(start):
     assert not loss.diff()["lost"]
     loss.file.write_text('\n{"type": "void"}\n')
     assert "line 2" in loss.resend(status=64)
+
+
+def test_resend_keeps_newer_changes_and_the_amounts_of_balancing(start):
+    loss = Loss(start)
+    change = {"type": "change_account", "account": "cyd"}
+    sweeps = [payment(name, "shop", "all", balancing="sender") for name in ("ann", "bob")]
+    run(f"{BIN}/syncpay", "policy", "lenient", f"--node={loss.cluster.urls[0]}")
+    loss.send(
+        change | {"state": "open", "transaction_id": "thaw"},
+        change | {"ceiling": "900"},
+        sweeps[0],
+        group(payment("bank", "shop"), sweeps[1], transaction_id="sweep"),
+    )
+    run(f"{BIN}/syncpay", "policy", "safe", f"--node={loss.cluster.urls[0]}")
+    loss.restore()
+    loss.send(change | {"state": "frozen"}, payment("bank", "bob", "5"))
+    report = loss.diff()
+    assert report["superseded"] == ["thaw"] and report["changes"]
+    assert "line 3 (sweep) would take 25.00 instead of 20.00" in loss.resend(status=1)
+    loss.send(payment("bob", "bank", "5"))
+    assert "1 operation applied, and 2 before" in loss.resend()
+    account = loss.cluster.http().get("/v1/accounts/cyd").json()
+    assert (account["state"], account["ceiling"]) == ("frozen", "900.00")

@@ -55,18 +55,18 @@ struct DiffCommand: ParsableCommand {
       try LogDifference(old: before, new: after, now: now)
     }
     Terminal.endProgress()
-    if let resend { try write(difference.missing, to: resend) }
+    if let resend { try write(difference.requests, to: resend) }
     try text.write(difference, as: format)
     if !difference.isEmpty { throw ExitCode(AuditStatus.lost) }
   }
 
-  private func write(_ operations: [ClientOperation], to path: String) throws {
+  private func write(_ requests: [OperationRequest], to path: String) throws {
     var json = JSONWriter()
-    for operation in operations {
-      OperationRequest(operation).write(to: &json)
+    for request in requests {
+      request.write(to: &json)
       json.endLine()
     }
     try writeFile(json.bytes, to: path)
-    Terminal.complain("note: \(path) has \(ReportText.count(operations.count, "request")).")
+    Terminal.complain("note: \(path) has \(ReportText.count(requests.count, "request")).")
   }
 }

@@ -33,6 +33,11 @@ extension ClusterFacts {
 }
 
 extension LoggedEvent {
+  /// Whether the event creates an API key.
+  var addsKey: Bool {
+    if case .access(let access)? = change, case .addKey = access.action { true } else { false }
+  }
+
   /// The name of the setting that this change of the cluster sets.
   var subject: String {
     if case .policy(let policy)? = change { return policy.key.name }

@@ -30,6 +30,8 @@ struct HistoryComparison {
     var balanceChange: Int128 = 0
     var properties: Set<AccountState.Property> = []
     var hasMetadata: Bool = false
+    /// Whether one of them is a change of the account.
+    var isChanged: Bool = false
     /// Whether one of them may have created the account.
     var isUsed: Bool = false
   }
@@ -95,20 +97,34 @@ struct HistoryComparison {
 
   /// Notes who has last set the properties that an operation or a leg sets.
   private mutating func explain(_ member: any OperationContent, _ isOnlyNew: Bool) {
-    var set: [AccountState.Property?] = []
-    if member is OpenAccount {
-      set = [.floor, .ceiling, .spendingLimits, .spent, .opened]
-    } else if let change = member as? ChangeAccount {
-      set = [
-        change.floor.map { _ in .floor }, change.ceiling.map { _ in .ceiling },
-        change.status.map { _ in .state }, change.spending.map { _ in .spendingLimits },
-        change.spending.map { _ in .spent },
-      ]
-    }
-    guard !set.isEmpty, let key = member.accounts.first else { return }
-    for case let property? in set { accounts[key]?.properties.set(property, isOnlyNew) }
+    guard let set = Self.properties(setBy: member), let key = member.accounts.first else { return }
+    for property in set { accounts[key]?.properties.set(property, isOnlyNew) }
     if member.metadata != nil { accounts[key]?.hasMetadata = isOnlyNew }
     if isOnlyNew { accounts[key]?.isUsed = true }
+    if isOnlyNew, member is ChangeAccount { accounts[key]?.isChanged = true }
+  }
+
+  /// Returns nil for an operation that neither opens nor changes an account.
+  private static func properties(setBy member: any OperationContent) -> [AccountState.Property]? {
+    if member is OpenAccount { return [.floor, .ceiling, .spendingLimits, .spent, .opened] }
+    guard let change = member as? ChangeAccount else { return nil }
+    let set: [AccountState.Property?] = [
+      change.floor.map { _ in .floor }, change.ceiling.map { _ in .ceiling },
+      change.status.map { _ in .state }, change.spending.map { _ in .spendingLimits },
+      change.spending.map { _ in .spent },
+    ]
+    return set.compactMap(\.self)
+  }
+
+  /// Returns whether a lost operation would undo a change that only the new history has.
+  func supersedes(_ lost: LoggedEvent) -> Bool {
+    (lost.operation?.members ?? []).contains { member in
+      guard member is ChangeAccount, let set = Self.properties(setBy: member),
+        let newer = member.accounts.first.flatMap({ accounts[$0] }), newer.isChanged
+      else { return false }
+      return set.contains { $0 != .spent && newer.properties.contains($0) }
+        || member.metadata != nil && newer.hasMetadata
+    }
   }
 
   private func key(of hold: StepID, in tail: Tail) -> HoldKey {

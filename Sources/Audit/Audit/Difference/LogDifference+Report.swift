@@ -8,7 +8,7 @@ package import Reports
 extension LogDifference.Loss {
   /// What the new history has instead, for people.
   fileprivate var instead: String {
-    guard let new else { return "missing" }
+    guard let new else { return isSuperseded ? "missing, and changed again since" : "missing" }
     let money: String = new.sums.text
     // The text of an operation leaves out some of its fields.
     let contents: String =
@@ -93,6 +93,14 @@ extension LogDifference: Report {
     for (name, sums) in [("old", sums.old), ("new", sums.new)] where !sums.text.isEmpty {
       lines.append("Their sums in the \(name) history: \(sums.text).")
     }
+    if case let count = operations.count(where: \.isSuperseded), count > 0 {
+      lines.append(
+        "Omitted by --resend, because the new history has changed the same property of the account "
+          + "since: \(ReportText.count(count, "operation")).")
+    }
+    if changes.contains(where: \.old.addsKey) {
+      lines.append("A lost API key cannot be created again, and stays listed. Issue a new key.")
+    }
     if case let count = (operations + changes).count(where: \.isPending), count > 0 {
       lines.append(
         "Possibly acknowledged, because the old log does not prove them committed: "
@@ -174,6 +182,7 @@ extension LogDifference: Report {
       "last_common_time": TimeText.exact(commonTime), "sent_again": repeatedCount,
       "operations": operations.map(\.json), "changes": changes.map(\.json),
       "rejected": rejected.map(\.json), "states": states, "only_new": onlyNewCount,
+      "superseded": operations.filter(\.isSuperseded).compactMap { $0.old.operation?.id.text },
       "other_day": redated.compactMap { $0.old.operation?.id.text },
       "old": history(statements.old, provenances.old, sums.old),
       "new": history(statements.new, provenances.new, sums.new),

@@ -23,6 +23,8 @@ package struct LogDifference: Sendable {
     var new: LoggedEvent?
     /// Its day in the old books, if it moved money there and has no value date.
     var day: Day?
+    /// Whether it changes a property of an account that the new history has changed since.
+    var isSuperseded: Bool = false
 
     /// Nil if the new history has decided the same operation in the same way.
     var kind: Kind? {
@@ -66,16 +68,17 @@ package struct LogDifference: Sendable {
   /// Whether nothing was lost, and both histories lead to the same state.
   package var isEmpty: Bool { operations.isEmpty && changes.isEmpty && states.isEmpty }
 
-  /// The applied operations that the new history lacks, in their order.
-  package var missing: [ClientOperation] {
-    operations.filter { $0.new == nil }.compactMap(\.old.operation).map { given in
-      var operation: ClientOperation = given
+  /// The requests of the applied operations that the new history lacks, in their order. Those that
+  /// would undo a newer change are omitted.
+  package var requests: [OperationRequest] {
+    operations.filter { $0.new == nil && !$0.isSuperseded }.compactMap { loss in
+      guard var operation = loss.old.operation else { return nil }
       // A later sequence means another event in the new history. It is not in the fingerprint.
       if var closing = operation.content.closing, closing.unchangedSince ?? .zero > common {
         closing.unchangedSince = nil
         operation.content = closing
       }
-      return operation
+      return OperationRequest(operation, expecting: loss.old.entries)
     }
   }
 
@@ -106,7 +109,17 @@ package struct LogDifference: Sendable {
     try comparison.days.addCommon(of: old, through: last.index)
     states = try comparison.differences(before.state, after.state, on: Day(at: time), in: old)
     let settings = (old: before.state.cluster.settings, new: after.state.cluster.settings)
-    changes.removeAll { settings.old[$0.old.subject] == settings.new[$0.old.subject] }
+    // A missing operation may need a rule that was changed back after it.
+    let lastMissing: EventSequence = operations.last { $0.new == nil }?.old.sequence ?? .zero
+    let needed = Set(
+      changes.map(\.old).filter { $0.isChangeOfRule && $0.sequence < lastMissing }.map(\.subject))
+    changes.removeAll {
+      settings.old[$0.old.subject] == settings.new[$0.old.subject]
+        && !needed.contains($0.old.subject)
+    }
+    for place in operations.indices where operations[place].new == nil {
+      operations[place].isSuperseded = comparison.supersedes(operations[place].old)
+    }
   }
 
   /// Returns the last batch that both logs have, and whether each has others after it.
@@ -194,6 +207,8 @@ package struct LogDifference: Sendable {
 }
 
 extension LoggedEvent {
+  fileprivate var isChangeOfRule: Bool { if case .policy? = change { true } else { false } }
+
   /// Whether both make the same change, whoever asked for it.
   fileprivate func isSameChange(as other: LoggedEvent) -> Bool {
     guard case .access(let one)? = change, case .access(let two)? = other.change else {

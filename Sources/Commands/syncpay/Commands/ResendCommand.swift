@@ -18,8 +18,9 @@ struct ResendCommand: OperatorCommand {
       command again.
 
       A rejection uses up its id, and later operations may depend on the rejected one. So each \
-      batch is tried in a dry run first, and the command stops before a request that would fail. \
-      Remove the cause or that line, and run it again.
+      batch is tried in a dry run first, and the command stops before a request that would fail, \
+      or whose balancing would take another amount than its expected_amounts. Remove the cause \
+      or that line, and run it again.
       """,
       page: "Recovery"))
   private static let batchCountMax: Int = 500
@@ -30,7 +31,7 @@ struct ResendCommand: OperatorCommand {
   @OptionGroup var nodes: NodeOptions
 
   func perform() async throws {
-    let batches: [[FilePayment]]
+    let batches: [[LostRequest]]
     do { batches = try read() } catch {
       throw CommandFailure(.usage, error.text(outcome: "Nothing was sent."))
     }
@@ -52,10 +53,12 @@ struct ResendCommand: OperatorCommand {
 
   /// Sends the requests of a batch up to the first that would fail, and throws if there is one.
   private func send(
-    _ batch: [FilePayment], _ reader: Reader, _ counts: inout (applied: Int, repeated: Int)
+    _ requests: [LostRequest], _ reader: Reader, _ counts: inout (applied: Int, repeated: Int)
   ) async throws {
+    let batch: [FilePayment] = requests.map(\.payment)
     let trial: [JSONDocument?] = try await IDDryRun(reader: reader).items(batch.map(\.body))
-    let goodCount: Int = trial.prefix { $0?["status"] == "applied" }.count
+    let obstacles: [String?] = zip(requests, trial).map { $0.obstacle(in: $1) }
+    let goodCount: Int = obstacles.prefix { $0 == nil }.count
     var payer = BatchPayer(
       client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
     payer.sendsOperations = true
@@ -77,25 +80,26 @@ struct ResendCommand: OperatorCommand {
       }
     }
     if let failure { throw failure }
-    guard goodCount < batch.count else { return }
+    guard goodCount < batch.count, let obstacle = obstacles[goodCount] else { return }
     throw CommandFailure(
       .refused,
-      "\(batch[goodCount].place) would fail: \(trial[goodCount]?.reason ?? "no response"). It and "
-        + "the later lines were not sent. Remove the cause or that line, and run this again.")
+      "\(batch[goodCount].place) \(obstacle). It and the later lines were not sent. Remove the "
+        + "cause or that line, and run this again.")
   }
 
   /// Reads and checks the whole file, and divides it into batches.
-  private func read() throws(FileFault) -> [[FilePayment]] {
+  private func read() throws(FileFault) -> [[LostRequest]] {
     let input: FileInput = try HostInput(file).input
     var bytes: [UInt8] = []
     while case let piece = try input.read(bytes.count), !piece.isEmpty { bytes += piece }
-    var batches: [[FilePayment]] = []
+    var batches: [[LostRequest]] = []
     var last: (barrier: String?, byteCount: Int) = (nil, 0)
     let lines = bytes.trimmingPrefix([0xef, 0xbb, 0xbf])
       .split(separator: 0x0a, omittingEmptySubsequences: false)
     for (number, line) in zip(1..., lines) where line.contains(where: { $0 > 0x20 }) {
-      let request: JSONDocument? = try? JSONDocument(parsing: Array(line))
-      guard let id = request?["transaction_id"]?.text, let type = request?["type"]?.text else {
+      guard let request = try? JSONDocument(parsing: Array(line)),
+        let id = request["transaction_id"]?.text, let type = request["type"]?.text
+      else {
         throw FileFault(
           file: file,
           "has no request in line \(number). Each line must be a JSON object in UTF-8, with a "
@@ -112,10 +116,37 @@ struct ResendCommand: OperatorCommand {
         last = (barrier, 0)
       }
       last.byteCount += line.count
-      batches[batches.count - 1].append(
-        FilePayment(line: number, body: Array(line), id: Array(id.utf8)))
+      batches[batches.count - 1].append(LostRequest(request, id: id, line: number))
     }
     return batches
+  }
+}
+
+/// One line of the file.
+private struct LostRequest {
+  let payment: FilePayment
+  /// For each leg, the amount that its balancing is to take, or null.
+  let expected: [JSONDocument]
+
+  init(_ request: JSONDocument, id: String, line: Int) {
+    let name: String = OperationRequest.expectedName.description
+    let body = JSONDocument.object((request.members ?? []).filter { $0.name != name })
+    payment = FilePayment(line: line, body: Array(body.description.utf8), id: Array(id.utf8))
+    expected = request[name]?.elements ?? []
+  }
+
+  /// Says why the request must not be sent, given the result of its dry run.
+  func obstacle(in trial: JSONDocument?) -> String? {
+    guard let trial, trial["status"] == "applied" else {
+      return "would fail: \(trial?.reason ?? "no response")"
+    }
+    guard trial["duplicate"]?.bool != true else { return nil }
+    for (leg, wanted) in zip(trial["operations"]?.elements ?? [trial], expected) {
+      guard let wanted = wanted.text, leg["amount"]?.text != wanted else { continue }
+      return "would take \(leg["amount"]?.text ?? "an unknown amount") instead of "
+        + "\(ReportText.safe(Array(wanted.utf8))), because a balance or an open hold differs"
+    }
+    return nil
   }
 }
 
