@@ -68,6 +68,10 @@ def test_a_clock_step_leaves_only_the_time_of_the_wrong_clock_uncertain(start):
         assert [one["transaction_id"] for one in statement["uncertain"]] == ["top-up"]
     expires = datetime.fromisoformat(cluster.ask("/v1/holds/order").json()["expires"])
     assert 500 < (expires - datetime.fromisoformat(during)).total_seconds() < 900
+    cluster.back_up()
+    words = "restore", "backup", "--data=restored", "--number=1", "--policy=policy", "--format=json"
+    said = run(f"{BIN}/syncpay", *words, cwd=cluster.directory)
+    assert 0 <= json.loads(said.splitlines()[0])["age_seconds"] < 900
 
 
 def test_a_statement_counts_the_entries_of_wrong_clocks_at_the_step(start):

@@ -195,6 +195,8 @@ struct TimelineCommand: ParsableCommand {
       usleep(100_000)
     } reopen: { () throws(AuditError) in
       try AgreedLog(logs.directories, in: hostFiles, isInUse: DirectoryLock.isHeld)
+    } warn: {
+      Terminal.complain("warning: \($0)")
     }
   }
 }

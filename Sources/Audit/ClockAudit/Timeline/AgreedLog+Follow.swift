@@ -1,5 +1,6 @@
 package import Audit
 import Bytes
+import HybridTime
 import Ledger
 package import Reports
 import SegmentLog
@@ -10,14 +11,17 @@ extension AgreedLog {
   /// `wait` pauses for a tenth of a second whenever there is no new batch. Once `isEnding` returns
   /// true, `reopen` opens the logs again, for the last batches that are committed. It also does
   /// that if a batch stays unreadable. Before an error, the rows that wait are still written.
+  /// `warn` gets a sentence about each clock step that is logged meanwhile.
   package func followTimeline(
     _ options: TimelineOptions, to writer: BufferedOutput, isEnding: () -> Bool,
-    wait: () -> Void, reopen: () throws(AuditError) -> AgreedLog
+    wait: () -> Void, reopen: () throws(AuditError) -> AgreedLog, warn: (String) -> Void
   ) throws(AuditError) {
     var pass = TimelinePass<Files>(options, writer, steps: try eraSteps(through: lastIndex))
     let follower = try LogFollower(self, listing: .stepped)
+    var era: (known: UInt32, seen: UInt32) = (pass.times.steps.last?.stamp.hybrid.era ?? 0, 0)
     let take: LogFollower<Files>.Visit = { header, records, outcomes, ledger throws(AuditError) in
-      try pass.take(header, records, outcomes, isCommitted: true, of: ledger)
+      era.seen = header.stamp.hybrid.era
+      return try pass.take(header, records, outcomes, isCommitted: true, of: ledger)
     }
     try pass.begin()
     if options.last != nil { try follower.finish(with: self, take) }
@@ -33,6 +37,14 @@ extension AgreedLog {
           try follower.finish(with: try reopen(), take)
         }
         if idleCount == Self.idleCountMax { try pass.releaseIfAlone() }
+        if era.seen > era.known, case let log = try reopen() {
+          for step in try log.eraSteps(through: log.lastIndex)
+          where step.stamp.hybrid.era > era.known {
+            warn(
+              "\(step.sentence) Run the command again to select and mark them by their intervals.")
+          }
+          era.known = era.seen
+        }
         try pass.showLastRows()
         try writing { () throws(OutputError) in try writer.flush() }
         wait()

@@ -141,7 +141,8 @@ extension EraStep {
   fileprivate func doubt(from first: EventSequence) -> String {
     let last: UInt64 = events.upperBound.rawValue
     return "events \(min(first.rawValue, last)) to \(last) may lie on either side of that time. "
-      + "\(sentence) Pass a sequence instead: --until \(first.rawValue - 1) omits all of them, and "
-      + "--until \(last + 1) keeps them and the step."
+      + "\(sentence) Pass a sequence instead: --until \(first.rawValue - 1) omits all of them. "
+      + "The step is event \(last + 1). A restore ends at the last checkpoint up to --until, so "
+      + "keeping the step may take a later sequence, or the whole backup."
   }
 }

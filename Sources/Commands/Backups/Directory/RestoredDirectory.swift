@@ -15,6 +15,9 @@ package struct RestoredDirectory: Sendable {
   package let leftOut: LeftOut?
   /// How the saved state was used, or nil if none was requested.
   package let stateUse: StateUse?
+  /// The corrected time of the last batch, in nanoseconds since 1970. After a clock step it is not
+  /// the greatest one of the log.
+  package let lastTime: Int64
 
   /// Copies the backup at `backup` into a new data directory for the node with `number`. The
   /// directory gets its final name only after every byte and hash is verified and the ledger is
@@ -70,6 +73,7 @@ package struct RestoredDirectory: Sendable {
     do throws(BackupProblem) {
       (log, leftOut) = if let stop { try copy.until(stop) } else { (try copy.whole(), nil) }
       stateUse = copy.stateUse
+      lastTime = try Self.lastTime(of: making.partial, in: files)
       var members = log.members
       var highest = log.memberNumberMax
       if case .used(_, let facts) = stateUse {
@@ -90,6 +94,15 @@ package struct RestoredDirectory: Sendable {
       throw error
     }
     self.path = making.path
+  }
+
+  private static func lastTime(
+    of directory: String, in files: some LogFileSystem
+  ) throws(BackupProblem) -> Int64 {
+    do throws(AuditError) {
+      let log = try AgreedLog([directory], in: files)
+      return try log.withBatch(log.lastIndex) { header, _ in header.correctedMax }
+    } catch { throw .audit(error) }
   }
 
   /// Finds the mistakes that show without the log.
