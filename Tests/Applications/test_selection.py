@@ -156,3 +156,23 @@ def test_a_filter_reads_its_amount_as_pay_does(start, words):
     assert "ann" in said("1,250.00", "USD")
     assert "ann" in said("1.250", "KWD")
     assert said("1.250", "PTS").count("read as a decimal mark") == 1
+
+
+def test_named_accounts_are_the_same_among_few_and_many_currencies(start):
+    http = start(1).http()
+    operate(
+        http, [payment("bank", name, currency=code) for name in "abc" for code in ("EUR", "USD")]
+    )
+
+    def pages(query):
+        first = http.get(f"/v1/accounts?account=c&account=a&account=x&limit=3{query}").json()
+        return [(one["account"], one["currency"]) for one in first["accounts"]], first["next_cursor"]
+
+    before = pages(""), pages("&currency=USD")
+    assert before[0][0] == [("a", "EUR"), ("a", "USD"), ("c", "EUR")] and before[0][1]
+    assert before[1] == ([("a", "USD"), ("c", "USD")], None)
+    tokens = [
+        {"type": "define_currency", "currency": f"TOKEN{n}", "decimals": 2} for n in range(40)
+    ]
+    assert {one["code"] for one in operate(http, tokens)} == {"applied"}
+    assert (pages(""), pages("&currency=USD")) == before

@@ -2,7 +2,7 @@ package import LedgerRecords
 
 /// Which accounts a list has.
 package struct AccountFilter: Sendable {
-  private let currency: Currency?
+  let currency: Currency?
   /// The text that a name must contain, in lower case.
   private let part: [UInt8]
   /// The state that an account must have, or nil for any.

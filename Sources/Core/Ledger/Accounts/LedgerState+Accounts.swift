@@ -105,12 +105,14 @@ extension LedgerState {
   }
 
   /// Returns up to `limit` accounts with one of the names that follow `cursor`, in ascending order,
-  /// that pass the filter. `next` is the cursor for the rest, or nil at the end.
+  /// that pass the filter. `next` is the cursor for the rest, or nil at the end. Returns nil if
+  /// there are too many currencies to try each, and the names must be read as ranges.
   package func accounts(
     named names: Set<[UInt8]>, filter: AccountFilter, after cursor: AccountKey?, limit: Int
-  ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?) {
+  ) -> (accounts: [(key: AccountKey, state: AccountState)], next: AccountKey?)? {
     var page: [(key: AccountKey, state: AccountState)] = []
-    let candidates: [Currency] = currencies
+    let candidates: [Currency] = filter.currency.map { [$0] } ?? currencies
+    guard candidates.count <= 32 else { return nil }
     for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
       for currency in candidates {
         let key = AccountKey(name: name, currency: currency)

@@ -80,9 +80,13 @@ struct AccountSearch: Sendable {
   private func find(_ names: Set<[UInt8]>, _ node: NodeResources) async throws(HTTPProblem)
     -> (Page, [Metadata])
   {
-    let page: Page = try await node.withLedger {
+    let direct: Page? = try await node.withLedger {
       $0.accounts(named: names, filter: filter, after: cursor, limit: limit)
     }
+    let page: Page =
+      if let direct { direct } else {
+        try await page(in: NameRange.merged(names.map(NameRange.init(name:))), node)
+      }
     let found = zip(page.accounts, try await node.metadata(of: page.accounts, isLong: true))
       .filter { hasPairs($0.1) }
     return ((found.map(\.0), page.next), found.map(\.1))
@@ -95,11 +99,16 @@ struct AccountSearch: Sendable {
   }
 
   private func named(_ node: NodeResources) async throws(HTTPProblem) -> (Page, [Metadata]) {
+    let page: Page = try await page(in: ranges, node)
+    return (page, try await node.metadata(of: page.accounts, isLong: true))
+  }
+
+  private func page(in ranges: [NameRange], _ node: NodeResources) async throws(HTTPProblem) -> Page
+  {
     do { try await node.accounts.arrangeAccounts() } catch { throw HTTPProblem(error) }
-    let page = try await node.withLedger(isLong: true) { ledger in
+    return try await node.withLedger(isLong: true) { ledger in
       ledger.accounts(in: ranges, filter: filter, after: cursor, limit: limit)
     }
-    return (page, try await node.metadata(of: page.accounts, isLong: true))
   }
 
   /// Finds accounts by metadata. The index lists every account that ever had a pair, so their
