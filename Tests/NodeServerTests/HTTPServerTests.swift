@@ -158,6 +158,7 @@ private let good = #"{"amount":150.75,"sender":"alice","receiver":"bob"}"#
       for text in [
         "rubbish\r\n\r\n", "GET /ping HTTP/1.1\r\nno colon\r\n\r\n", "\u{16}\u{3}\u{1}\r\n\r\n",
         request("GET", "/ping", [long]),
+        request("GET", "/v1/accounts?account=\(long.suffix(17_000))"),
         request("POST", "/payment", [json, "Content-Length: -1"]),
       ] {
         let answer = try await blocking { () -> RawConnection.Answer? in
@@ -167,6 +168,7 @@ private let good = #"{"amount":150.75,"sender":"alice","receiver":"bob"}"#
         }
         #expect(answer?.status == 400, "\(text.prefix(40))")
         #expect(answer?.body.contains("request_malformed") == true, "\(text.prefix(40))")
+        #expect(answer?.body.contains("longer than 16384 bytes") == (text.count > 16_384))
         #expect(answer?.field("Content-Type") == "application/json")
       }
     }

@@ -144,9 +144,15 @@ extension HTTPProblem {
   /// The parser cannot read the request, or its header is too long (RFC 9112 §2.2).
   package static let malformed = HTTPProblem(
     400, "request_malformed",
-    "This is not an HTTP/1.1 request: its first line, a field or its framing cannot be read, or its"
-      + " fields are too long"
+    "This is not an HTTP/1.1 request: its first line, a field or its framing cannot be read"
   )
+
+  package static func headTooLong(byteCountMax: Int, fieldCountMax: Int) -> HTTPProblem {
+    HTTPProblem(
+      400, malformed.code,
+      "The address and the header fields together are longer than \(byteCountMax) bytes, or there "
+        + "are more than \(fieldCountMax) fields; shorten them, or divide the request")
+  }
 
   /// The request does not have exactly one `Host` field (RFC 9112 §3.2).
   package static func hostsWrong(_ count: Int) -> HTTPProblem {

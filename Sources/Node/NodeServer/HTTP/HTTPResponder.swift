@@ -10,6 +10,8 @@ final class HTTPResponder: Sendable {
   let bodyByteCountMax: Int
   /// The same for requests with many payments.
   private let batchByteCountMax: Int
+  /// The refusal of a request whose first line and fields exceed the parser's limits.
+  let headTooLong: HTTPProblem
   /// Limits the number of such requests at a time.
   let batches: RequestLimit
   private let policy: AdmissionPolicy
@@ -28,6 +30,8 @@ final class HTTPResponder: Sendable {
     policy = AdmissionPolicy(configuration, authenticator: authenticator, node: node)
     bodyByteCountMax = configuration.bodyByteCountMax
     batchByteCountMax = configuration.batchByteCountMax
+    headTooLong = .headTooLong(
+      byteCountMax: configuration.headerByteCountMax, fieldCountMax: configuration.headerCountMax)
     batches = RequestLimit(configuration.batchRequestsMax)
   }
 

@@ -22,7 +22,7 @@ final class RequestHandler: ChannelDuplexHandler {
   /// What arrives while a request waits for its answer.
   private enum Input {
     case part(HTTPServerRequestPart)
-    case malformed
+    case malformed(HTTPProblem)
     case end
   }
 
@@ -124,7 +124,11 @@ final class RequestHandler: ChannelDuplexHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    if error is HTTPParserError { accept(.malformed) } else { context.close(promise: nil) }
+    switch error as? HTTPParserError {
+    case nil: context.close(promise: nil)
+    case .headerOverflow?: accept(.malformed(responder.headTooLong))
+    default: accept(.malformed(.malformed))
+    }
   }
 
   // MARK: Order
@@ -156,18 +160,18 @@ final class RequestHandler: ChannelDuplexHandler {
     case .part(.head(let head)): if !closes { begin(head) }
     case .part(.body(let bytes)): take(bytes)
     case .part(.end): finishReading()
-    case .malformed: endMalformed()
+    case .malformed(let problem): endMalformed(problem)
     case .end: endInput()
     }
   }
 
-  private func endMalformed() {
+  private func endMalformed(_ problem: HTTPProblem) {
     switch exchange?.step {
     case nil, .admission, .body, .refusal:
       guard !closes || exchange != nil else { return }
       dropExchange()
       closes = true
-      write(HTTPAnswer(.malformed))
+      write(HTTPAnswer(problem))
     case .answer, .rest: endInput()
     }
   }
