@@ -181,6 +181,13 @@ class PatientClient(httpx.Client):
         return eventually(response, seconds=120)
 
 
+# The commands that run a module on the other runtimes of JavaScript. They download nothing.
+QUIET = "env", "DENO_NO_UPDATE_CHECK=1", "DO_NOT_TRACK=1", "NO_COLOR=1"
+DENO, BUN = ((*QUIET, f"{ROOT}/.build/runtimes/bin/{name}") for name in ("deno", "bun"))
+DENO_OPTIONS = "-A", "--no-check", "--cached-only", "--node-modules-dir=manual"
+RUNTIMES = {"deno": (*DENO, "run", *DENO_OPTIONS), "bun": (*BUN, "--no-install")}
+
+
 class Cluster:
     # Most tests pay from accounts that they never open.
     rules = ("cluster.first_rules=lenient",)
@@ -192,9 +199,11 @@ class Cluster:
         self.urls = [f"{scheme}://127.0.0.1:{port}" for port in self.ports[:count]]
         # The process of each node, and its environment.
         self.processes, self.variables = {}, {}
+        self.links = None
 
     def start(self, n, program="syncpayd", *flags):
         peers = ",".join(f"{m + 1}=127.0.0.1:{p}" for m, p in enumerate(self.ports[self.count :]))
+        peers = self.links.members(n) if self.links else peers
         settings = [
             f"node.id={n + 1}", f"node.data_directory={self.directory}/node{n}",
             f"cluster.members={peers}", f"http.port={self.ports[n]}", *self.rules,
@@ -430,6 +439,8 @@ def driver(request, tmp_path_factory):
     def driver(client):
         if client == "typescript":
             return ["node", request.getfixturevalue("node_project") / "driver.mjs"]
+        if client in RUNTIMES:
+            return [*RUNTIMES[client], request.getfixturevalue("node_project") / "driver.mjs"]
         if client == "go":
             program = tmp_path_factory.mktemp("driver") / "driver"
             run("go", "build", "-o", program, cwd=HERE / "drivers/go")

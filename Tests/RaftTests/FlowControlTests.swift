@@ -62,4 +62,12 @@ import Testing
     Self.answerLate(&node)
     #expect(node.role == .leader)
   }
+
+  @Test func `small appends excuse only a small delay`() {
+    var node = Self.leader(byteCountMax: 1 << 20)
+    node.take(.propose(count: 1))
+    node.take(Self.sent(after: 2, count: 1, byteCount: 64 << 10))
+    Self.answerLate(&node)
+    #expect(node.role != .leader)
+  }
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Simulates whole clusters and clocks from fixed and from new seeds, and then the canaries (deliberate
 # bugs), each of which must be found within 200 seeds. A failure prints its seed and writes a directory
-# with its files. SYNCPAY_BIN may name built programs; optimized ones get more seeds.
+# with its files. SYNCPAY_BIN may name built programs. Others than optimized ones get few seeds and
+# only the first four canaries, because the whole takes them more than half an hour.
 set -euo pipefail
 
 # shellcheck source=tools/setup.sh
@@ -11,8 +12,22 @@ use_programs quick syncpay-sim
 bundles=${SYNCPAY_SIM_BUNDLES:-${TMPDIR:-/tmp}/syncpay-sim-failures}
 simulate() { "$BIN/syncpay-sim" --bundles "$bundles" "$@"; }
 
+canaries=(
+  fsync-skipped deduplication-off answered-before-commit group-applied-in-part
+  vote-not-persisted commit-of-earlier-term old-ids-forgotten wrong-file-searched ceiling-unchecked
+  expired-early refunded-again dated-into-closed-day
+  damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small
+  down-member-counted level-not-awaited second-ledger
+  retry-confirmed-alone restore-mark-ignored outdated-node-votes
+  stalled-leader-stays slow-leader-resigns votes-split backlog-repeated bytes-unlimited
+  late-leader-stays election-hurried hung-node-campaigns slow-start-remembered idle-leader-followed
+  any-delay-excused slow-follower-ready slow-reads-dropped
+  digests-ignored unproven-append-ignored mark-committed-by-index
+)
 worlds=50 clocks=100
-if [[ $("$BIN/syncpay-sim" --version) == *' build]'* ]]; then worlds=15 clocks=20; fi
+if [[ $("$BIN/syncpay-sim" --version) == *' build]'* ]]; then
+  worlds=4 clocks=5 canaries=("${canaries[@]:0:4}")
+fi
 
 say "Simulating $((3 * worlds)) worlds with fixed seeds."
 simulate --seeds "1..$((3 * worlds))"
@@ -26,15 +41,7 @@ simulate_clocks --seeds "1..$((2 * clocks))"
 simulate_clocks --seeds "1..$clocks" --servers 5 --false-servers 2
 simulate_clocks --seeds "$fresh..$((fresh + 3 * clocks - 1))" --world drawn
 
-for canary in vote-not-persisted commit-of-earlier-term fsync-skipped deduplication-off \
-  old-ids-forgotten wrong-file-searched ceiling-unchecked group-applied-in-part expired-early refunded-again \
-  dated-into-closed-day \
-  damage-taken-for-absence lost-disk-admitted presence-counts-alone bound-too-small answered-before-commit \
-  down-member-counted level-not-awaited second-ledger \
-  retry-confirmed-alone restore-mark-ignored outdated-node-votes \
-  stalled-leader-stays slow-leader-resigns votes-split backlog-repeated bytes-unlimited \
-  late-leader-stays election-hurried hung-node-campaigns slow-start-remembered idle-leader-followed \
-  digests-ignored unproven-append-ignored mark-committed-by-index; do
+for canary in "${canaries[@]}"; do
   say "Checking that the deliberate bug '$canary' is found."
   status=0
   log=$(simulate --seeds 1..200 --failures 1 --canary "$canary" 2>&1) || status=$?

@@ -1,6 +1,7 @@
 """The sections on lost nodes: failover, rejoining and restarts."""
 
 import json
+import math
 import signal
 import statistics
 import tempfile
@@ -12,6 +13,7 @@ from .lab import ROOT, Lab, Row
 from .page import BY_BATCH_SIZE, Table, figure
 from .peers import etcd
 from .plots import Panel, draw
+from .slow_leader import slow_down_leader
 
 HEAD = ["next payment: median / maximum, ms", "longest wait of a client: p90 / maximum, ms"]
 SIGNALS = {"killed": signal.SIGKILL, "silent": signal.SIGSTOP}
@@ -24,7 +26,7 @@ def lose_leaders(lab: Lab, kills: int, *options: object) -> list[Row]:
 
 
 def cells(rows: list[Row]) -> list[str]:
-    first, wait, _ = rows
+    first, wait, *_ = rows
     return [
         f"{first['median_ms']:,} / {first['max_ms']:,}",
         f"{wait['p90_ms']:,} / {wait['max_ms']:,}",
@@ -48,6 +50,19 @@ def hung(lab: Lab) -> list[Row]:
     return lab.once("failover with a hung disk", measure)
 
 
+def behind_slow_links(lab: Lab) -> list[Row]:
+    def row(times: list[float]) -> Row:
+        ranked = sorted(map(round, times))
+        middle, high = round(statistics.median(ranked)), ranked[math.ceil(0.9 * len(ranked)) - 1]
+        return {"median_ms": middle, "p90_ms": high, "max_ms": ranked[-1]}
+
+    def measure() -> list[Row]:
+        runs = [slow_down_leader(lab.programs) for _ in range(lab.size(15, 1))]
+        return [row([run[0] for run in runs]), row([run[1] for run in runs])]
+
+    return lab.once("failover behind slow links", measure)
+
+
 def on_etcd(lab: Lab, cause: str) -> list[float]:
     def measure() -> list[float]:
         with etcd() as cluster:
@@ -63,6 +78,7 @@ def failover(lab: Lab) -> list[Table]:
         "killed, 200 clients": lose_leaders(lab, 30, "--clients", 200),
         "silent": silent(lab),
         "hung disk": hung(lab),
+        "slow links": behind_slow_links(lab),
     }
     beats = {"50": causes["silent"]}
     for name, kills in (("fast-failover", 15), ("wan", 5)):

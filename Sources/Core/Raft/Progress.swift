@@ -57,6 +57,10 @@ struct Progress: Hashable, Sendable {
   /// A round that the member has not answered yet, and the leader's tick at which it was sent. No
   /// later round takes its place before it is answered.
   var awaitedRound: SentRound?
+  /// The most bytes of appends that were unanswered while that round was awaited.
+  var awaitedByteCount: Int = 0
+  /// Whether the round that was awaited before took longer than a link may.
+  var wasSlow: Bool = false
 
   init(match: LogIndex, next: LogIndex, inFlightMessagesMax: Int) {
     self.match = match

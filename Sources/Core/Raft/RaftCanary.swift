@@ -18,4 +18,6 @@ package struct RaftCanary: OptionSet, Sendable {
   package static let ignoresBytesInFlight = RaftCanary(rawValue: 8)
   /// Answers of any age keep a leader in its role.
   package static let countsLateAnswers = RaftCanary(rawValue: 16)
+  /// A few unanswered appends excuse answers of any age.
+  package static let excusesAnyDelay = RaftCanary(rawValue: 32)
 }

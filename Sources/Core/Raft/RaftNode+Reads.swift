@@ -119,6 +119,8 @@ extension RaftNode {
   {
     leader.progress[position].roundHeard = round
     if let awaited = leader.progress[position].awaitedRound, awaited.round <= round {
+      let ticks: Int = unexplainedTicks(of: leader.progress[position], at: leader.ticks)
+      leader.progress[position].wasSlow = ticks >= configuration.roundTripTicksMax
       leader.progress[position].awaitedRound = nil
     }
     guard promisedTicks >= configuration.promisedTicks else { return }

@@ -12,6 +12,7 @@ extension RaftNode {
     for (position, peer) in voterSet.ids.enumerated() where position != voterSet.ownPosition {
       if leader.progress[position].awaitedRound == nil {
         leader.progress[position].awaitedRound = SentRound(round: leader.round, tick: leader.ticks)
+        leader.progress[position].awaitedByteCount = leader.progress[position].window.byteCount
       }
       let held = min(leader.progress[position].match, commit)
       leader.progress[position].commitSent = max(leader.progress[position].commitSent, held)

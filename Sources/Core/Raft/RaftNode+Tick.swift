@@ -37,17 +37,27 @@ extension RaftNode {
     }
   }
 
-  /// Whether the member's link is too slow even for heartbeats, so that its answers become older
-  /// and older. Large appends explain a delay, and would cause it under any other leader too.
+  /// Whether the member's link is too slow for requests to succeed: one round is very late, or two
+  /// in a row are late.
   private func isLate(_ progress: Progress, at tick: Int) -> Bool {
-    guard let awaited = progress.awaitedRound, !configuration.canary.contains(.countsLateAnswers)
-    else { return false }
-    return tick - awaited.tick >= 3 * configuration.electionTicksMin
-      && progress.window.byteCount < Self.smallByteCountMax
+    guard !configuration.canary.contains(.countsLateAnswers) else { return false }
+    let limit: Int =
+      progress.wasSlow ? configuration.roundTripTicksMax : 3 * configuration.electionTicksMin
+    return unexplainedTicks(of: progress, at: tick) >= limit
   }
 
-  /// Appends of this size together delay no heartbeat on a link that works.
-  private static let smallByteCountMax: Int = 16 << 10
+  /// For how long the awaited round has been unanswered, less the time that the appends on the same
+  /// link explain. Those would cause a delay under any other leader too.
+  func unexplainedTicks(of progress: Progress, at tick: Int) -> Int {
+    guard let awaited = progress.awaitedRound else { return 0 }
+    if configuration.canary.contains(.excusesAnyDelay), progress.window.byteCount >= 16 << 10 {
+      return 0
+    }
+    return tick - awaited.tick - progress.awaitedByteCount / Self.byteCountPerTickMin
+  }
+
+  /// What the narrowest link that works carries in a tick: 1 MiB a second.
+  private static let byteCountPerTickMin: Int = (1 << 20) / 100
 
   /// Advances the leader's counters: ticks since the last heartbeat, ticks without a message from
   /// each peer, and the time limit of a transfer.
@@ -56,6 +66,8 @@ extension RaftNode {
     leader.ticks += 1
     for position in leader.progress.indices where position != voterSet.ownPosition {
       leader.progress[position].ticksSilent += 1
+      leader.progress[position].awaitedByteCount = max(
+        leader.progress[position].awaitedByteCount, leader.progress[position].window.byteCount)
       leader.progress[position].urgentTicks = max(0, leader.progress[position].urgentTicks - 1)
     }
     guard leader.transfer != nil else { return }

@@ -28,7 +28,7 @@ extension Replica {
   ) {
     if reads.count >= configuration.pendingReadsMax {
       refuse(purpose, because: .overloaded, into: &effects)
-    } else if let obstacle = historyObstacle {
+    } else if let obstacle = historyObstacle ?? linkObstacle {
       refuse(purpose, because: obstacle, into: &effects)
     } else if let since = leaderlessSince, tick - since >= leaderlessTicksMax {
       refuse(purpose, because: .noLeader, into: &effects)
@@ -61,7 +61,9 @@ extension Replica {
   /// Sends read requests again that are probably lost, and refuses reads that have waited too long.
   mutating func expireReads(into effects: inout [ReplicaEffect]) {
     guard reads.count > 0 else { return }
-    reads.giveUp(askedUpTo: tick - configuration.raft.electionTicksMin)
+    let lost: Int = tick - configuration.raft.electionTicksMin
+    if configuration.stallCanary == .dropsSlowReads { reads.giveUp(askedUpTo: lost) }
+    reads.askOnceMore(ifAskedUpTo: lost)
     for read in reads.takeExpired(upTo: tick - configuration.readTicksMax) {
       refuse(read.purpose, because: .noLeader, into: &effects)
     }

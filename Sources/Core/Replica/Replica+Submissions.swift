@@ -149,7 +149,8 @@ extension Replica {
     case .leaderRefuses, .catchingUp: true
     case .noLeader: leaderlessSince.map { tick - $0 < leaderlessTicksMax } ?? true
     case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockUnfit, .clockAhead,
-      .logAhead, .clockSettling, .overloaded, .stalled, .behind, .notUpgraded, .partStalled:
+      .logAhead, .clockSettling, .overloaded, .stalled, .behind, .notUpgraded, .partStalled,
+      .slowLink:
       false
     }
   }

@@ -79,8 +79,9 @@ package struct ReplicaConfiguration: Sendable {
   package var pendingPaymentsMax = 20_000
   /// Most pending linearizable reads of this node's clients.
   package var pendingReadsMax = 20_000
-  /// Ticks after which a read that could not be confirmed is refused.
-  package var readTicksMax = 300
+  /// Ticks after which a read that could not be confirmed is refused. At a follower it takes a
+  /// round trip to the leader, and one between the leader and its majority.
+  package var readTicksMax: Int { max(300, 2 * raft.roundTripTicksMax + 50) }
   /// Whether the node has time servers. As the only voter it then expires no hold by its own clock.
   package var hasTimeServers = false
   /// Ticks after which a payment without a result is answered as in doubt.

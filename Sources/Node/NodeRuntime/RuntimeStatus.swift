@@ -87,6 +87,8 @@ package struct RuntimeStatus: Sendable {
   package var progress: [PeerProgress]
   /// The peers' liveness.
   package var peers: [PeerLiveness]
+  /// The newest round trip to each peer that has answered.
+  package var roundTripNanoseconds: [NodeID: Int64]
   /// The clock and its sources.
   package var clock: ClockSnapshot
 }
@@ -121,7 +123,7 @@ extension ReplicaDriver {
       oldTransactions: replica.state.oldTransactions,
       membersSequence: replica.membersSequence, publicKeys: replica.publicKeys,
       featureLevels: featureLevels, progress: replica.raft.progress, peers: peers.peers,
-      clock: clock.snapshot(now))
+      roundTripNanoseconds: clock.roundTrips.newest, clock: clock.snapshot(now))
   }
 
   private var featureLevels: [NodeID: Int64] {

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import Raft
 
 /// Whether this host is fit to lead: its disk has enough free space, and its clock is near those of
@@ -13,6 +13,8 @@ package struct LeaderFitness: Sendable {
   /// Whether the node has just started and is still comparing its clock with the other nodes'
   /// clocks.
   package var isClockSettling = false
+  /// The lasting round trip to each peer.
+  package var roundTripNanoseconds: [NodeID: Int64] = [:]
   private let clockOffsetMax: Int64
   private let waitTicks: Int
   /// The tick from which the next transfer may be tried, and the number of transfers tried.

@@ -43,6 +43,8 @@ package enum PaymentObstacle: Hashable, Sendable {
   /// The node has not applied batches that were committed more than a second ago. `batches`: how
   /// many are missing.
   case behind(batches: UInt64)
+  /// A round trip to the leader takes so many nanoseconds, which is too long for requests.
+  case slowLink(nanoseconds: Int64)
   /// The leader refused payments of this node recently.
   case leaderRefuses(ForwardRefusalReason)
   /// The records need a feature level that a member cannot follow. Others are accepted.
@@ -72,6 +74,7 @@ extension Replica {
       return .overloaded
     }
     if raft.leader == nil { return .noLeader }
+    if let linkObstacle { return linkObstacle }
     if !hasCaughtUp { return .catchingUp }
     if commitWatch.isStalled(tick: tick) { return .stalled }
     if let missing = commitWatch.missing(applied: state.last.index) {
@@ -88,6 +91,16 @@ extension Replica {
     if let outdatedness { return .outdated(outdatedness) }
     guard let contradiction, raft.role != .leader else { return nil }
     return .contradicted(contradiction)
+  }
+
+  /// The link to the leader, if a round trip uses up most of the time that a read has. The commit
+  /// index cannot show that, because it arrives just as late as the batches.
+  var linkObstacle: PaymentObstacle? {
+    guard let leader = raft.leader, let time = fitness.roundTripNanoseconds[leader],
+      time >= Int64(configuration.readTicksMax * 2 / 3) * 10_000_000,
+      configuration.stallCanary != .ignoresRoundTrip
+    else { return nil }
+    return .slowLink(nanoseconds: time)
   }
 
   /// Most records that wait for their results, if clients send many together.

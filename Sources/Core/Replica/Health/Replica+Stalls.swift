@@ -22,6 +22,10 @@ package enum StallCanary: Sendable {
   case hurriesElections
   /// A follower stays with a leader that commits nothing.
   case followsIdleLeader
+  /// A follower stays ready however long its round trip to the leader is.
+  case ignoresRoundTrip
+  /// A follower forgets a read's request after an election timeout, and so misses a slow answer.
+  case dropsSlowReads
 }
 
 /// What a node knows of the progress of its own parts.

@@ -48,6 +48,8 @@ struct LinearizableReads {
   private var asked: [Asked] = []
   /// Reads that can be answered when the log is applied up to `index`.
   private var confirmed: [(index: LogIndex, reads: [Waiting])] = []
+  /// Whether the latest request is probably lost.
+  private var isOverdue: Bool = false
   private var contextNext: UInt64
   /// Number of all waiting reads.
   private(set) var count = 0
@@ -56,7 +58,7 @@ struct LinearizableReads {
   /// not match a current one.
   init(firstContext: UInt64) { contextNext = firstContext }
 
-  var hasUnasked: Bool { !unasked.isEmpty }
+  var hasUnasked: Bool { !unasked.isEmpty || isOverdue }
 
   mutating func add(_ purpose: Purpose, tick: Int) {
     unasked.append(Waiting(purpose: purpose, tick: tick))
@@ -68,13 +70,26 @@ struct LinearizableReads {
     defer { contextNext &+= 1 }
     asked.append(Asked(context: contextNext, tick: tick, reads: unasked))
     unasked.removeAll()
+    isOverdue = false
     return contextNext
   }
 
-  /// Records the leader's answer. Ignores answers to unknown requests, which are late or repeated.
+  /// Records the leader's answer, which also confirms the reads of all earlier requests. Ignores
+  /// answers to unknown requests, which are late or repeated.
   mutating func confirm(_ context: UInt64, index: LogIndex) {
     guard let position = asked.firstIndex(where: { $0.context == context }) else { return }
-    confirmed.append((index, asked.remove(at: position).reads))
+    for question in asked[...position] where !question.reads.isEmpty {
+      confirmed.append((index, question.reads))
+    }
+    asked.removeFirst(position + 1)
+    isOverdue = isOverdue && !asked.isEmpty
+  }
+
+  /// Makes another request due if the latest one was sent at or before `tick`. The earlier ones stay
+  /// valid, because their answers may only be slow.
+  mutating func askOnceMore(ifAskedUpTo tick: Int) {
+    asked.trimPrefix(while: \.reads.isEmpty)
+    isOverdue = asked.last.map { $0.tick <= tick } ?? false
   }
 
   /// Ends a request without an answer. Its reads go into the next request.

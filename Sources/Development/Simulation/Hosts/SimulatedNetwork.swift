@@ -14,6 +14,8 @@ struct Link {
   var bytesPerSecond: Int64?
   /// Virtual time until which earlier frames use up the bandwidth, nanoseconds.
   var busyUntil: Int64 = 0
+  /// The time that frames wait in queues, in addition to the latency, in nanoseconds.
+  var delay: Int64 = 0
   /// Frames held back by a partition, in order.
   var held: [Frame] = []
 
@@ -81,7 +83,8 @@ struct SimulatedNetwork {
   /// Latency of one message in one direction, nanoseconds.
   mutating func latency(_ from: Int, _ to: Int, now: Int64) -> Int64 {
     let link = self[link: from, to]
-    return max(link.latency + random.span(0...options.jitterMax), link.cloggedUntil - now)
+    let usual: Int64 = link.latency + random.span(0...options.jitterMax)
+    return max(usual + link.delay, link.cloggedUntil - now)
   }
 
   /// Assigns a number to a new connection.

@@ -27,4 +27,6 @@ package enum Breakage: String, Sendable, CaseIterable {
   case hungDuringOutage
   /// Cut links leave the leader with a bare majority, in which one disk then hangs.
   case hungBesideCut
+  /// The delay of all links of one node grows to as much as three seconds, under large batches.
+  case growingDelay
 }

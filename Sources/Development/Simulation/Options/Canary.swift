@@ -59,6 +59,12 @@ package enum Canary: String, Sendable, CaseIterable {
   case bytesUnlimited = "bytes-unlimited"
   /// A leader keeps its role although all its links are too slow for its heartbeats.
   case lateLeaderStays = "late-leader-stays"
+  /// A leader whose links take seconds keeps its role while a few appends are unanswered.
+  case anyDelayExcused = "any-delay-excused"
+  /// A follower whose links take seconds stays ready.
+  case slowFollowerReady = "slow-follower-ready"
+  /// A follower fails every read if a round trip takes longer than an election timeout.
+  case slowReadsDropped = "slow-reads-dropped"
   /// An election on slow disks gets no more time than any other, and the next one ends it.
   case electionHurried = "election-hurried"
   /// A node whose disk hangs goes on campaigning, and its rising term ends every election.

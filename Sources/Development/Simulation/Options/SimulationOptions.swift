@@ -278,6 +278,7 @@ package struct SimulationOptions: Sendable {
     case .votesSplit: useOnly(.crossingVotes)
     case .backlogRepeated, .bytesUnlimited: useOnly(.slowReturn)
     case .lateLeaderStays: useNarrowLeader()
+    case .anyDelayExcused, .slowFollowerReady, .slowReadsDropped: useOnly(.growingDelay)
     case .electionHurried, .hungNodeCampaigns: useSlowElection()
     case .slowStartRemembered: useOnly(.hungDuringOutage)
     case .idleLeaderFollowed: useOnly(.hungBesideCut)

@@ -123,6 +123,16 @@ struct Workload {
     return operations.count - 1
   }
 
+  /// Creates a new payment with a long reference that cannot be compressed, and returns its number.
+  mutating func beginLong() -> Int {
+    let draft: PaymentDraft = nextDraft(0, true)
+    var payment = PaymentOperation(draft)
+    payment.reference = (0..<200).map { _ in UInt8(random.number(33...126)) }
+    let request = ClientOperation(id: draft.id, payment)
+    operations.append(Operation(client: 0, draft: draft, request: request, isExtra: true))
+    return operations.count - 1
+  }
+
   /// Creates a payment with a new id, or with the id of an earlier payment and other contents.
   private mutating func nextDraft(_ client: Int, _ isPlain: Bool) -> PaymentDraft {
     var id = TransactionID(high: UInt64(client), low: UInt64(operations.count))

@@ -9,7 +9,7 @@ import SegmentLog
 extension World {
   static let hangCheckInterval: Int64 = 100 * Span.millisecond
   /// The longest time from a breakage until payments go on.
-  private static let resumeNanosecondsMax: Int64 = 10 * Span.second
+  static let resumeNanosecondsMax: Int64 = 10 * Span.second
   private static let paymentInterval: Int64 = 150 * Span.millisecond
 
   func endure(_ breakage: Breakage) {
@@ -55,6 +55,7 @@ extension World {
       stall(victim, by: .hungDisk, among: voters)
     case .hungDuringOutage: hang(leader, duringOutageOf: followers)
     case .hungBesideCut: hangBesideCut(of: leader, from: followers)
+    case .growingDelay: endureGrowingDelay(among: voters)
     }
   }
 
@@ -164,12 +165,12 @@ extension World {
     statistics.resumedAfterMax = now - began
   }
 
-  private func isAcknowledged(_ call: Int) -> Bool {
+  func isAcknowledged(_ call: Int) -> Bool {
     if case .stands = workload.calls[call].answer { true } else { false }
   }
 
   /// Sends a new payment once, and lets some time pass. Returns the number of its call.
-  @discardableResult private func pay(at host: SimulatedHost) -> Int {
+  @discardableResult func pay(at host: SimulatedHost) -> Int {
     let payment: Int = workload.begin(client: 0, isPlain: true, isExtra: true)
     send([payment], to: host.position)
     workload.finish(payment)
@@ -291,7 +292,7 @@ extension World {
 }
 
 extension SimulatedHost {
-  fileprivate var isWaitingForClocks: Bool {
+  var isWaitingForClocks: Bool {
     switch process?.node.snapshot().obstacle {
     case .clockAhead?, .logAhead?, .clockUnfit?, .leaderRefuses(.clockAhead)?: true
     default: false

@@ -65,6 +65,9 @@ extension World {
     case .backlogRepeated: configuration.raft.canary = .repeatsProbes
     case .bytesUnlimited: configuration.raft.canary = .ignoresBytesInFlight
     case .lateLeaderStays: configuration.raft.canary = .countsLateAnswers
+    case .anyDelayExcused: configuration.raft.canary = .excusesAnyDelay
+    case .slowFollowerReady: configuration.stallCanary = .ignoresRoundTrip
+    case .slowReadsDropped: configuration.stallCanary = .dropsSlowReads
     case .electionHurried: configuration.stallCanary = .hurriesElections
     case .hungNodeCampaigns: configuration.stallCanary = .campaignsWithoutDisk
     case .slowStartRemembered: configuration.stallCanary = .remembersSlowStart

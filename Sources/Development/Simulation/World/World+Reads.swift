@@ -37,13 +37,14 @@ struct ReadHistory {
 }
 
 extension World {
-  /// A client reads the balance of a payment's sender at any node.
-  func beginRead(of draft: PaymentDraft) {
+  /// A client reads the balance of a payment's sender at a node, or at any. Returns its number.
+  @discardableResult func beginRead(of draft: PaymentDraft, at position: Int? = nil) -> Int {
     let read = reads.begin(
       BalanceRead(
-        host: placeForClients(), account: draft.sender,
+        host: position ?? placeForClients(), account: draft.sender,
         currency: draft.currency, invoked: now))
     schedule(.read(read), in: workload.random.span(50 * Span.microsecond...2 * Span.millisecond))
+    return read
   }
 
   func deliverRead(_ number: Int) {

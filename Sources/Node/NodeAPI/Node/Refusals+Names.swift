@@ -19,6 +19,7 @@ extension PaymentObstacle {
     case .catchingUp: "catching_up"
     case .stalled: "stalled"
     case .behind: "behind"
+    case .slowLink: "slow_link"
     case .notUpgraded: "cluster_not_upgraded"
     case .leaderRefuses(.clockAhead): "leader_refuses_clock"
     case .leaderRefuses(.diskFull): "leader_disk_full"

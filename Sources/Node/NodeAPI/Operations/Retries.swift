@@ -168,7 +168,7 @@ extension SubmissionResult {
     return switch obstacle {
     case .clockUnfit, .clockAhead, .logAhead, .leaderRefuses: true
     case .stopping, .notMember, .contradicted, .outdated, .diskShort, .clockSettling, .overloaded,
-      .noLeader, .catchingUp, .stalled, .behind, .notUpgraded, .partStalled:
+      .noLeader, .catchingUp, .stalled, .behind, .notUpgraded, .partStalled, .slowLink:
       false
     }
   }

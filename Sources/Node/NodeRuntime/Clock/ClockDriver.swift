@@ -12,6 +12,7 @@ struct ClockDriver<Environment: HostEnvironment> {
   private let node: NodeID
   private var clock: NodeClock
   private var exchanges: ClockExchanges
+  private(set) var roundTrips = RoundTrips()
   /// The epoch last reported to the operator.
   private var notedEpoch: UInt32?
 
@@ -74,6 +75,7 @@ struct ClockDriver<Environment: HostEnvironment> {
 
   /// Polls a newly connected peer at once, so that its clock is known before its vote arrives.
   mutating func peerConnected(_ peer: NodeID, at now: HostTime) {
+    roundTrips.forget(peer)
     clock.peerConnected(peer, monotonicNanoseconds: now.monotonicNanoseconds)
     ask(now)
   }
@@ -89,7 +91,9 @@ struct ClockDriver<Environment: HostEnvironment> {
       let sent = environment.hostTime().monotonicNanoseconds
       let exchange = exchanges.start(source, monotonicNanoseconds: sent)
       switch source {
-      case .peer(let peer): environment.send(.clockRequest(nonce: exchange.nonce), to: peer)
+      case .peer(let peer):
+        environment.send(.clockRequest(nonce: exchange.nonce), to: peer)
+        roundTrips.noteSent(exchange.nonce, to: peer, at: sent)
       case .server(let number):
         environment.askTimeServer(number, datagram: exchange.request.datagram)
       case .host, .kernel: preconditionFailure("the host's clock is never polled")
@@ -125,6 +129,7 @@ struct ClockDriver<Environment: HostEnvironment> {
   mutating func take(
     _ answer: PeerClockAnswer, from peer: NodeID, at time: HostTime, _ replica: inout Replica
   ) {
+    roundTrips.noteAnswered(answer.nonce, by: peer, at: time.monotonicNanoseconds)
     guard let exchange = exchanges.end(.peer(peer)) else { return }
     do {
       let sample = try exchange.accept(
@@ -197,13 +202,14 @@ struct ClockDriver<Environment: HostEnvironment> {
   }
 
   /// Reports the voters' clock offsets to the replica: hybrid time must not run ahead of a majority
-  /// of the voters' clocks.
+  /// of the voters' clocks. Also reports the round trips.
   mutating func compare(_ now: HostTime, _ replica: inout Replica) {
     let membership = replica.raft.membership
     let offsets = [membership.voters, membership.outgoing].filter { !$0.isEmpty }.map {
       clock.majorityOffset(of: $0, monotonicNanoseconds: now.monotonicNanoseconds) ?? 0
     }
     replica.fitness.majorityClockOffset = offsets.min { $0.magnitude > $1.magnitude } ?? 0
+    replica.fitness.roundTripNanoseconds = roundTrips.lasting(at: now.monotonicNanoseconds)
     replica.fitness.isClockSettling = clock.isSettling(
       monotonicNanoseconds: now.monotonicNanoseconds)
     if !replica.fitness.isClockNear {

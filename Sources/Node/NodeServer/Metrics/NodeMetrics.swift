@@ -293,12 +293,8 @@ package enum NodeMetrics {
       "Round trip of the newest clock exchange with a peer",
       by: [peer]
     ) { scrape in
-      scrape.node.clock.sources.compactMap { source in
-        guard case .peer(let peer) = source.source, scrape.isPeer(peer),
-          source.lastHeardMonotonicNanoseconds != nil
-        else { return nil }
-        return Sample(seconds(source.delayNanoseconds), labels: [scrape.identity.name(of: peer)])
-      }
+      scrape.node.roundTripNanoseconds.filter { scrape.isPeer($0.key) }.sorted { $0.key < $1.key }
+        .map { Sample(seconds($0.value), labels: [scrape.identity.name(of: $0.key)]) }
     },
     NodeMetric(
       .counter, "peer_bytes_total", unit: "bytes", "Bytes to and from a peer",
