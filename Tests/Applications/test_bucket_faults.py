@@ -255,6 +255,9 @@ def test_credentials_are_renewed_before_they_expire_and_when_refused(site, store
             s.variables["AWS_CONFIG_FILE"] = str(path)
             path.write_text("[default]\ncredential_process = echo hunter2\n")
             assert "hunter2" not in s.back_up(status=1)
+            keys = f"aws_access_key_id = {KEY}\naws_secret_access_key = {SECRET}"
+            path.write_text(f"[default]\nrole_arn = arn:a/b\nsource_profile = default\n{keys}\n")
+            assert "has a role_arn" in s.back_up(status=64)
             path.write_text(f"[default]\ncredential_process = curl -s --noproxy '*' {seen.url}/\n")
         follower = s.follow()
         eventually(lambda: len(issued) == 2)

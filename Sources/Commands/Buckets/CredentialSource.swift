@@ -122,6 +122,12 @@ final class CredentialSource: Sendable {
       if let path = named[0] {
         return (try assumeRoleWithWebIdentity(named[1], as: named[2], tokenPath: path), true)
       }
+      guard profile["role_arn"] == nil else {
+        throw .settings(
+          "\(settings.profilePlace) has a role_arn, which syncpay assumes only with a "
+            + "web_identity_token_file. Use another profile with 'credential_process = aws "
+            + "configure export-credentials --profile NAME'.")
+      }
       values = keys.map { profile[$0] }
       if values[0] == nil, let command = profile["credential_process"] {
         return (try Self.run(command), true)
