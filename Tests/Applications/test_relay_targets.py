@@ -1,6 +1,7 @@
 """Receivers, proxies and databases as they are."""
 
 import base64
+import contextlib
 import email.utils
 import json
 import os
@@ -238,32 +239,31 @@ def test_an_idle_relay_notices_that_the_database_has_lost_transactions(node, rel
         eventually(lambda: len(database.rows("SELECT 1 FROM syncpay.operations")) == 2)
 
 
+@contextlib.contextmanager
+def pooled(database):
+    """Gives the URL of a PgBouncer that shares one session among all transactions."""
+    address, home = free_address(), Path(database.home)
+    (home / "users").write_text('"relay" ""\n')
+    (home / "pool.ini").write_text(
+        f"[databases]\npostgres = host=127.0.0.1 port={database.port}\n[pgbouncer]\n"
+        f"listen_addr = 127.0.0.1\nlisten_port = {address.split(':')[1]}\nunix_socket_dir =\n"
+        "auth_type = trust\nauth_file = users\npool_mode = transaction\ndefault_pool_size = 1\n"
+    )
+    environment = {"PATH": os.environ["PATH"] + ":/usr/sbin"}
+    words = "pgbouncer", "-q", "pool.ini"
+    pool = subprocess.Popen(words, user=database.user, cwd=home, env=environment)
+    try:
+        url = f"postgres://relay@{address}/postgres"
+        eventually(lambda: subprocess.call(["pg_isready", "-qd", url]) == 0)
+        yield url
+    finally:
+        pool.kill()
+        pool.wait()
+
+
 def test_no_setting_stays_in_a_pool(node, relay):
-    with postgres() as database:
-        address, home = free_address(), Path(database.home)
-        (home / "users").write_text('"relay" ""\n')
-        (home / "pool.ini").write_text(
-            f"[databases]\npostgres = host=127.0.0.1 port={database.port}\n[pgbouncer]\n"
-            f"listen_addr = 127.0.0.1\nlisten_port = {address.split(':')[1]}\nunix_socket_dir =\n"
-            "auth_type = trust\nauth_file = users\npool_mode = transaction\ndefault_pool_size = 1\n"
-        )
-        environment = {"PATH": os.environ["PATH"] + ":/usr/sbin"}
-        pool = subprocess.Popen(
-            ["pgbouncer", "-q", "pool.ini"], user=database.user, cwd=home, env=environment
-        )
-        try:
-            url = f"postgres://relay@{address}/postgres"
-            eventually(lambda: subprocess.call(["pg_isready", "-qd", url]) == 0)
-            show = (
-                "psql",
-                "-XA",
-                url,
-                "-c",
-                "SELECT name, setting FROM pg_settings WHERE name !~ '^plpgsql'",
-            )
-            before = run(*show)
-            relay.once(node, "--to", url)
-            assert run(*show) == before
-        finally:
-            pool.kill()
-            pool.wait()
+    with postgres() as database, pooled(database) as url:
+        query = "SELECT name, setting FROM pg_settings WHERE name !~ '^plpgsql'"
+        before = run("psql", "-XA", url, "-c", query)
+        relay.once(node, "--to", url)
+        assert run("psql", "-XA", url, "-c", query) == before

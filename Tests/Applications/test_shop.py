@@ -13,6 +13,7 @@ from decimal import Decimal
 import pytest
 import syncpay as s
 from conftest import ENVIRONMENT, HERE, ROOT, eventually, run
+from test_relay_targets import pooled
 
 EXAMPLES = ROOT / "tools/python/examples"
 GUIDE = (ROOT / "Sources/Manual/Guides/Database.md").read_text()
@@ -206,6 +207,23 @@ def test_a_worker_handles_sigterm_as_a_containers_first_process_must(start, data
         finally:
             worker.terminate()
         assert worker.wait(30) == 128 + signal.SIGTERM
+
+
+def test_the_shop_asks_for_a_retry_while_its_database_is_read_only(start, database):
+    shop = Shop(start(1), database)
+    shop.variables["PGOPTIONS"] = "-c default_transaction_read_only=on"
+    assert shop.run("order", "o1", "ann", 3) == 75
+    shop.variables["PGOPTIONS"] = "-c search_path=missing"
+    assert shop.run("order", "o1", "ann", 3) == 70
+
+
+def test_the_shop_works_behind_pgbouncer(start, database):
+    shop = Shop(start(1), database)
+    with pooled(database) as shop.variables["SHOP_DATABASE"]:
+        for _ in range(2):
+            for _ in range(2):
+                place_three(shop, next(shop.ids))
+            shop.assert_agreement()
 
 
 def place_three(shop, prefix):

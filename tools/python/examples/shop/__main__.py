@@ -59,7 +59,7 @@ def run(given: argparse.Namespace, db: database.Database, ledger: syncpay.Client
 
 
 def main(words: list[str]) -> int:
-    """Returns 1 for a rejection or a difference, and 75 if the command should be repeated."""
+    """Returns 1 for a rejection or a difference, 70 for a bug, and 75 to ask for a retry."""
     given = parse(words)
     url = os.environ.get("SHOP_DATABASE")
     nodes = os.environ.get("SYNCPAY_NODES")
@@ -75,7 +75,11 @@ def main(words: list[str]) -> int:
     except (syncpay.Rejected, syncpay.Refused, orders.InvalidOrderError) as error:
         print(f"shop: {error}", file=sys.stderr)
         return 1
-    except (syncpay.InDoubt, syncpay.Unavailable, psycopg.OperationalError) as error:
+    except (psycopg.ProgrammingError, psycopg.DataError, psycopg.IntegrityError) as error:
+        print(f"shop: the database does not fit this program: {error}", file=sys.stderr)
+        return 70
+    # Any other error of the database may pass, such as being read-only during a failover.
+    except (syncpay.InDoubt, syncpay.Unavailable, psycopg.Error) as error:
         print(f"shop: try again: {error}", file=sys.stderr)
         return 75
 

@@ -39,4 +39,5 @@ INSERT INTO feed DEFAULT VALUES ON CONFLICT DO NOTHING;
 
 def connect(url: str) -> Database:
     """Opens a connection whose transactions begin only with `transaction()`."""
-    return psycopg.connect(url, autocommit=True)
+    # Behind PgBouncer, each transaction may get a session that lacks a prepared statement.
+    return psycopg.connect(url, autocommit=True, prepare_threshold=None)
