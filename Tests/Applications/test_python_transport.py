@@ -4,17 +4,26 @@ import asyncio
 import base64
 import contextlib
 import gzip
+import inspect
 import json
+import math
+import os
+import pydoc
 import random
+import signal
 import socket
 import ssl
 import threading
+import time
+import typing
 import zlib
+from collections.abc import AsyncIterator, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import httpx
 import pytest
 import syncpay as s
-from conftest import certificate, eventually, sandbox, sockets
+from conftest import BIN, certificate, eventually, run, sandbox, sockets
 from syncpay.addresses import address_of
 
 MEMBERS = json.dumps({"members": []}).encode()
@@ -249,3 +258,112 @@ def test_a_closed_client_ends_its_requests_and_sends_nothing_more():
             client.send(payments[0])
     assert isinstance(error.value, s.Unavailable)
     assert (list(map(type, outcomes)), len(server.heads)) == ([s.InDoubt], 1)
+
+
+def test_an_exception_of_a_signals_handler_reaches_the_caller():
+    for error in TimeoutError(), ConnectionResetError(104, "own"), ValueError():
+
+        def ring(*_, error=error):
+            raise error
+
+        def interrupt(connection, _):
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            connection.recv(1 << 16) and connection.recv(1)
+
+        # Tests may run in another thread, which cannot handle signals.
+        if not (child := os.fork()):
+            signal.signal(signal.SIGUSR1, ring)
+            try:
+                with Server(lambda *given: time.sleep(0.3) or interrupt(*given)) as server:
+                    s.Client(server.url, timeout=5).send(s.payment("a", "b", 1))
+            except BaseException as raised:  # noqa: BLE001
+                os._exit(raised is not error)
+            os._exit(2)
+        assert os.waitpid(child, 0)[1] == 0, repr(error)
+
+
+def test_a_name_that_hangs_or_has_dead_addresses_leaves_time_for_the_next_node(
+    connect, monkeypatch
+):
+    real, released = socket.getaddrinfo, threading.Event()
+    with contextlib.ExitStack() as stack, Server(lambda *_: response(BODY)) as server:
+        # A listener whose queue is full drops further connections.
+        full = stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=0))
+        stack.enter_context(socket.create_connection(full.getsockname()))
+
+        def resolve(host, port, *rest, **options):
+            if host == "hung.test":
+                released.wait(30)
+            if host.endswith(".test"):
+                return real(*full.getsockname(), *rest, **options) * 3
+            return real(host, port, *rest, **options)
+
+        monkeypatch.setattr(socket, "getaddrinfo", resolve)
+        monkeypatch.setattr("syncpay.nodes.TRY_SECONDS", 1)
+        for name in "dead.test", "hung.test":
+            with connect([name, server.url], timeout=2.9) as client:
+                try:
+                    assert client.get("/x") == json.loads(BODY)
+                finally:
+                    if name == "hung.test":
+                        released.set()
+
+
+def test_a_name_may_end_in_a_dot(connect, tmp_path, monkeypatch):
+    run(f"{BIN}/syncpay", "pki", "init", tmp_path)
+    run(f"{BIN}/syncpay", "pki", "issue", tmp_path, "1", "--host=pay.test")
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(tmp_path / "node1-http.crt", tmp_path / "node1-http.key")
+    real = socket.getaddrinfo
+    monkeypatch.setattr(socket, "getaddrinfo", lambda _, *a, **k: real("127.0.0.1", *a, **k))
+    with (
+        Server(lambda *_: response(BODY), tls=tls) as server,
+        connect(f"https://pay.test.:{server.port}", ca=str(tmp_path / "client-ca.crt")) as client,
+    ):
+        assert client.get("/x") == json.loads(BODY)
+
+
+def test_threads_share_a_client_without_a_time_limit():
+    with (
+        sandbox("--no-strict") as ledger,
+        s.Client(ledger.url, timeout=math.inf) as client,
+        ThreadPoolExecutor(16) as threads,
+    ):
+        events = threads.map(client.send, [s.payment("a", "b", 1) for _ in range(160)])
+        assert all(event.is_applied for event in events)
+
+
+def test_help_shows_what_a_call_returns():
+    for client, items in (s.Client, Iterator), (s.AsyncClient, AsyncIterator):
+        assert inspect.signature(client.totals).return_annotation == list[s.Total]
+        assert typing.get_type_hints(client.events)["return"] == items[s.Event]
+        assert "Generator" not in pydoc.render_doc(client)
+
+
+def test_waiting_reads_use_few_connections_and_do_not_delay_a_write():
+    released = threading.Event()
+
+    def answer(connection, head):
+        if head.startswith(b"POST"):
+            return released.set()
+        return released.wait(60) and response()
+
+    async def call(url):
+        async with s.AsyncClient(url, timeout=60) as client:
+            reads = asyncio.gather(*(client.get("/x") for _ in range(1000)))
+            await asyncio.to_thread(eventually, lambda: len(server.heads) >= 64)
+            write = asyncio.create_task(client.send(s.payment("a", "b", 1)))
+            assert await reads == [{}] * 1000
+            write.cancel()
+
+    most = 0
+    with Server(answer) as server:
+
+        def counting(*given):
+            nonlocal most
+            most = max(most, sum(one.fileno() >= 0 for one in server.connections))
+            return answer(*given)
+
+        server.handle = counting
+        asyncio.run(call(server.url))
+    assert 64 <= most <= 140

@@ -61,7 +61,7 @@ class Address:
 
     @property
     def is_loopback(self) -> bool:
-        return self.ip.is_loopback if self.ip else self.host == "localhost"
+        return self.ip.is_loopback if self.ip else self.host.removesuffix(".") == "localhost"
 
 
 @functools.lru_cache(maxsize=1024)

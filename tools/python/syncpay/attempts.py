@@ -23,6 +23,9 @@ class Message(NamedTuple):
     body: bytes = b""
 
 
+MEMBERS = Message("/v1/members")
+
+
 @dataclass
 class Request:
     """One try. It ends after `silence` seconds without a byte, or at the deadline."""
@@ -33,13 +36,16 @@ class Request:
     deadline: float
     # They include the key.
     headers: list[tuple[str, str]] = field(repr=False)
+    # Whether the node may wait for events before it responds.
+    is_long_poll: bool = False
+
+    @property
+    def is_late(self) -> bool:
+        return time.monotonic() > self.deadline + 0.1
 
     def seconds_left(self) -> float:
-        """How long the next step may wait. Raises TimeoutError well after the deadline."""
-        left = self.deadline - time.monotonic()
-        if left < -0.1:
-            raise TimeoutError
-        return max(min(self.silence, left), 0.001)
+        """How long the next step may wait."""
+        return max(min(self.silence, self.deadline - time.monotonic()), 0.001)
 
 
 @dataclass

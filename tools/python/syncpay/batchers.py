@@ -45,8 +45,9 @@ class _Thread(Caller):
 
     def wait(self, until: float) -> bool:
         """Returns False if nothing has woken it in time."""
+        seconds = max(until - time.monotonic(), 0)
         try:
-            self._wakes.get(timeout=max(until - time.monotonic(), 0))
+            self._wakes.get(timeout=seconds if seconds < threading.TIMEOUT_MAX / 2 else None)
         except queue.Empty:
             return False
         return True

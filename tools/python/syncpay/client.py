@@ -1,9 +1,10 @@
 """The clients of a cluster."""
 
 import functools
+import inspect
 import ssl
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from typing import Any, Concatenate, ParamSpec, Self
+from typing import Any, Concatenate, ParamSpec, Self, get_args
 
 from .answers import Event
 from .attempts import Call, Listing, T
@@ -16,10 +17,29 @@ from .transport import Awaiting, Blocking
 P = ParamSpec("P")
 
 
+def _like(call: Callable[..., object], items: Any) -> Callable[[T], T]:
+    """Gives a method the name, text and parameters of a call, and the type that its caller gets.
+
+    `items` is the type of iterator for a listing, and None for any other call.
+    """
+    signature = inspect.signature(call)
+    steps, _, result = get_args(signature.return_annotation)
+    if items:
+        result = items[get_args(get_args(steps)[-1])[0]]
+
+    def decorate(method: Any) -> Any:
+        functools.update_wrapper(method, call)
+        method.__signature__ = signature.replace(return_annotation=result)
+        method.__annotations__ = call.__annotations__ | {"return": result}
+        return method
+
+    return decorate
+
+
 def _blocking(
     call: Callable[Concatenate[Calls, P], Call[T]],
 ) -> Callable[Concatenate["Client", P], T]:
-    @functools.wraps(call)
+    @_like(call, None)
     def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> T:
         return self._connections.run(call(self._calls, *args, **options))
 
@@ -29,7 +49,7 @@ def _blocking(
 def _iterated(
     call: Callable[Concatenate[Calls, P], Listing[T]],
 ) -> Callable[Concatenate["Client", P], Iterator[T]]:
-    @functools.wraps(call)
+    @_like(call, Iterator)
     def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> Iterator[T]:
         return self._connections.items(call(self._calls, *args, **options))
 
@@ -39,7 +59,7 @@ def _iterated(
 def _awaited(
     call: Callable[Concatenate[Calls, P], Call[T]],
 ) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, T]]:
-    @functools.wraps(call)
+    @_like(call, None)
     async def method(self: "AsyncClient", /, *args: P.args, **options: P.kwargs) -> T:
         return await self._connections.run(call(self._calls, *args, **options))
 
@@ -49,7 +69,7 @@ def _awaited(
 def _streamed(
     call: Callable[Concatenate[Calls, P], Listing[T]],
 ) -> Callable[Concatenate["AsyncClient", P], AsyncIterator[T]]:
-    @functools.wraps(call)
+    @_like(call, AsyncIterator)
     def method(self: "AsyncClient", /, *args: P.args, **options: P.kwargs) -> AsyncIterator[T]:
         return self._connections.items(call(self._calls, *args, **options))
 

@@ -55,7 +55,8 @@ class Connection:
         self.socket.close()
 
     def handshake(self, context: ssl.SSLContext) -> Exchange[None]:
-        host = self.address.host
+        # A certificate's name has no final dot (RFC 6066 §3).
+        host = self.address.host.removesuffix(".")
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         yield from self._with_tls(self._tls.do_handshake)
 
@@ -157,7 +158,6 @@ def _decoded(content: bytes, fields: list[tuple[bytes, bytes]]) -> bytes:
 class Pool:
     """The connections of one client in one process.
 
-    Their number has no limit, so that readers which wait for events leave connections for payments.
     Threads share a pool without a lock, because each change of a deque or a set is atomic.
     """
 

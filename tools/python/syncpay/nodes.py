@@ -6,12 +6,14 @@ import time
 from collections.abc import Callable, Sequence
 
 from .addresses import address_of, node_url, seed_url, without_passwords
-from .attempts import Call, Message, Reply, Request
+from .attempts import MEMBERS, Call, Message, Reply, Request
 from .errors import Refused, Unavailable
 from .values import UNREADABLE, Fields
 
 # A little more than a node takes to say that an outcome is unknown.
 TRY_SECONDS = 4.0
+# So long may cancelled calls wait for a node in vain, before it is checked or asked last.
+_PATIENCE_SECONDS = 0.5
 _USUAL = ("Accept", "*/*"), ("Accept-Encoding", "gzip, deflate"), ("User-Agent", "syncpay-python")
 
 
@@ -41,6 +43,8 @@ class Nodes:
         self.member_keys: frozenset[str] = frozenset()
         # Requests name it, and a node of another ledger refuses them.
         self.ledger: str | None = None
+        # How long cancelled calls have waited for each node since its last reply, and until when.
+        self._unanswered: dict[str, tuple[float, float]] = {}
 
     def _request(self, url: str, silence: float, deadline: float, message: Message) -> Request:
         key = self.key() if callable(self.key) else self.key
@@ -59,7 +63,7 @@ class Nodes:
 
     def _confirm(self, url: str, silence: float, deadline: float) -> Call[Reply | None]:
         """Learns the members from a node. Returns the failure if it is none of this cluster."""
-        reply = yield self._request(url, silence, deadline, Message("/v1/members"))
+        reply = yield self._request(url, silence, deadline, MEMBERS)
         reply.may_have_recorded = False
         if reply.status != 200:
             return reply
@@ -93,6 +97,19 @@ class Nodes:
         self.urls = [other for other in self.urls if other != url] + [url]
         self.confirmed = frozenset()
 
+    def _note_cancelled(self, url: str, sent: float, was_check: bool) -> None:
+        """A cancelled call says nothing about a node, but all callers' deadlines may be too short
+        to find it frozen. So after a long silence, the next call first asks for the members, which
+        a node answers at once. The node is demoted only if that stays unanswered too."""
+        now = time.monotonic()
+        waited, until = self._unanswered.get(url, (0, sent))
+        waited += now - max(sent, until)
+        self._unanswered[url] = (waited if waited < _PATIENCE_SECONDS else 0, now)
+        if waited >= _PATIENCE_SECONDS:
+            self.confirmed -= {url}
+            if was_check:
+                self._demote(url)
+
     def ask(
         self,
         seconds: float,
@@ -116,22 +133,23 @@ class Nodes:
                 if time.monotonic() >= deadline:
                     raise Unavailable("; ".join(map(": ".join, causes.items())))
                 # Later tries wait longer, so that a slow answer arrives.
-                silence = max(TRY_SECONDS, time.monotonic() - began)
-                reply, is_waiting = None, False
+                sent = time.monotonic()
+                silence = max(TRY_SECONDS, sent - began)
+                reply, is_check = None, url not in self.confirmed
                 try:
-                    if url not in self.confirmed:
+                    if is_check:
                         reply = yield from self._confirm(url, silence, deadline)
+                        self._unanswered[url] = (0, time.monotonic())
                     if reply is None:
-                        is_waiting = wait > 0
-                        reply = yield self._request(url, silence + wait, deadline, request())
+                        is_check = False
+                        step = self._request(url, silence + wait, deadline, request())
+                        step.is_long_poll = wait > 0
+                        reply = yield step
+                        self._unanswered[url] = (0, time.monotonic())
                         if is_final(reply):
                             return reply
                 except GeneratorExit:
-                    # The caller's own deadline has passed, so the node may be frozen. After a long
-                    # poll, the next call checks that first.
-                    self.confirmed -= {url}
-                    if not is_waiting:
-                        self._demote(url)
+                    self._note_cancelled(url, sent, is_check)
                     raise
                 reply.raise_refusal()
                 causes[without_passwords(url)] = reply.cause

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import os
-import select
 import socket
 import ssl
 import time
@@ -11,9 +10,12 @@ from collections.abc import AsyncIterator, Generator, Iterator
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from .attempts import Call, Listing, Reply, Request, T, reply_to
+from . import blocking_io
+from .addresses import Address
+from .attempts import MEMBERS, Call, Listing, Reply, Request, T, reply_to
 from .connections import FAILURES, READ_BYTES, Connection, Pool
 from .errors import Unavailable
+from .lanes import Lane
 
 CLOSED = "the client has been closed"
 
@@ -78,18 +80,6 @@ class Transport:
         return self._pools[pid]
 
 
-def _wait(connected: socket.socket, seconds: float, to_send: bool) -> None:
-    if hasattr(select, "poll"):
-        poller = select.poll()
-        poller.register(connected, select.POLLOUT if to_send else select.POLLIN)
-        is_ready = bool(poller.poll(seconds * 1000))
-    else:
-        readers, writers = ([], [connected]) if to_send else ([connected], [])
-        is_ready = any(select.select(readers, writers, [], seconds))
-    if not is_ready:
-        raise TimeoutError
-
-
 class Blocking(Transport):
     def _do(self, step: Request | float) -> Reply:
         if not isinstance(step, Request):
@@ -100,33 +90,20 @@ class Blocking(Transport):
             try:
                 data = next(steps)
                 while True:
-                    try:
-                        result = self._perform(attempt, data)
-                    except Exception as error:  # noqa: BLE001
-                        data = steps.throw(error)
-                    else:
-                        data = steps.send(result)
+                    result = self._perform(attempt, data)
+                    data = (
+                        steps.throw(result) if isinstance(result, OSError) else steps.send(result)
+                    )
             except StopIteration as end:
                 reply: Reply = end.value
                 return reply
 
-    def _perform(self, attempt: _Attempt, data: bytes | None) -> socket.socket | bytes:
-        request = attempt.request
+    def _perform(self, attempt: _Attempt, data: bytes | None) -> socket.socket | bytes | OSError:
         if not attempt.connection:
-            address = request.address.host, request.address.port
-            return socket.create_connection(address, request.seconds_left())
-        connected = attempt.connection.socket
-        while data is None:
-            _wait(connected, request.seconds_left(), to_send=False)
-            with contextlib.suppress(BlockingIOError):
-                return connected.recv(READ_BYTES)
-        rest = memoryview(data)
-        while rest:
-            try:
-                rest = rest[connected.send(rest) :]
-            except BlockingIOError:
-                _wait(connected, request.seconds_left(), to_send=True)
-        return b""
+            return blocking_io.connect(attempt.request)
+        if data is None:
+            return blocking_io.receive(attempt.connection.socket, attempt.request)
+        return blocking_io.send(attempt.connection.socket, data, attempt.request)
 
     def run(self, call: Call[T]) -> T:
         step = _advance(call, None)
@@ -144,6 +121,8 @@ class Blocking(Transport):
 
 class Awaiting(Transport):
     _loop: asyncio.AbstractEventLoop | None = None
+    # Reads have their own, so that slow ones leave connections for payments.
+    _lanes: dict[tuple[Address, bool], Lane]
 
     async def _do(self, step: Request | float) -> Reply:
         if not isinstance(step, Request):
@@ -153,7 +132,16 @@ class Awaiting(Transport):
         if loop is not self._loop:
             # On Windows, a socket stays with the first event loop that has waited for it.
             self._loop = loop
+            self._lanes = {}
             self.pool.close_idle()
+        if step.is_long_poll:
+            return await self._attempt(step)
+        key = step.address, bool(step.message.body) or step.message is MEMBERS
+        lane = self._lanes.get(key) or self._lanes.setdefault(key, Lane())
+        return await lane.run(step, self._attempt)
+
+    async def _attempt(self, step: Request) -> Reply:
+        loop = asyncio.get_running_loop()
         attempt = _Attempt(step)
         with contextlib.closing(attempt.steps(self.pool, self._tls)) as steps:
             try:
@@ -173,6 +161,8 @@ class Awaiting(Transport):
         self, loop: asyncio.AbstractEventLoop, attempt: _Attempt, data: bytes | None
     ) -> socket.socket | bytes:
         request = attempt.request
+        if request.is_late:
+            raise TimeoutError
         if not attempt.connection:
             return await self._connect(loop, request)
         connected = attempt.connection.socket
@@ -190,6 +180,8 @@ class Awaiting(Transport):
             try:
                 rest = rest[connected.send(rest) :]
             except BlockingIOError:
+                if request.is_late:
+                    raise TimeoutError from None
                 async with asyncio.timeout(request.seconds_left()):
                     await loop.sock_sendall(connected, rest[:READ_BYTES])
                 rest = rest[READ_BYTES:]
@@ -197,6 +189,7 @@ class Awaiting(Transport):
 
     async def _connect(self, loop: asyncio.AbstractEventLoop, request: Request) -> socket.socket:
         host, port = request.address.host, request.address.port
+        end = time.monotonic() + request.seconds_left()
         if request.address.ip:
             # It needs no name server, so it does not block.
             found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
@@ -204,13 +197,14 @@ class Awaiting(Transport):
             async with asyncio.timeout(request.seconds_left()):
                 found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         failure = OSError(f"{host} has no address")
-        for family, kind, protocol, _, address in found:
+        for place, (family, kind, protocol, _, address) in enumerate(found):
             try:
                 with contextlib.ExitStack() as unless_connected:
                     new = unless_connected.enter_context(socket.socket(family, kind, protocol))
                     new.setblocking(False)
                     # An address that drops packets leaves time for the host's other addresses.
-                    async with asyncio.timeout(request.seconds_left() / min(len(found), 2)):
+                    seconds = blocking_io.seconds_for_address(end, len(found) - place)
+                    async with asyncio.timeout(seconds):
                         await loop.sock_connect(new, address)
                     unless_connected.pop_all()
                     return new
