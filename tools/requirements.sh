@@ -94,6 +94,7 @@ download_applications() {
   local environment=$PWD/.build/applications witness=$PWD/.build/witness
   download_tests
   conda_environment postgres14 postgresql=14
+  conda_environment runtimes deno=2.8.0 bun=1.3.11
   python_environment "$environment" "${pytest_packages[@]}" pytest-xdist==3.9.0 \
     schemathesis==4.32.5 openapi-python-client==0.29.1 openapi-spec-validator==0.9.0 \
     standardwebhooks==1.4.2 cloudevents==2.2.0 cryptography==51.0.1 pyiso20022==1.6.2 \

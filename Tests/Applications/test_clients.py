@@ -29,13 +29,14 @@ import os
 import random
 import re
 import signal
+import threading
 import time
 from contextlib import ExitStack
 from types import SimpleNamespace
 
 import gateway as g
 import pytest
-from conftest import certificate, eventually, operate, payment, recording, run, started
+from conftest import RUNTIMES, certificate, eventually, operate, payment, recording, run, started
 from servers import serving
 
 COMMANDS = ["pay", "file"]
@@ -336,6 +337,10 @@ SCENARIOS = {
 }
 
 
+# They share their code with another client, so only the slow group runs their scenarios.
+SECOND_FORMS = "asyncio", *RUNTIMES
+
+
 def scenario(name):
     steps = SCENARIOS[name]
     return (steps[0], steps[1:]) if isinstance(steps[0], dict) else ({}, steps)
@@ -344,8 +349,8 @@ def scenario(name):
 @pytest.mark.parametrize(
     ("client", "name"),
     [
-        pytest.param(one, name, marks=[pytest.mark.slow] * ("slow" in name or one == "asyncio"))
-        for one, name in itertools.product(CLIENTS, SCENARIOS)
+        pytest.param(one, name, marks=[pytest.mark.slow] * ("slow" in name or one in SECOND_FORMS))
+        for one, name in itertools.product([*CLIENTS, *RUNTIMES], SCENARIOS)
         if one not in COMMANDS or scenario(name)[0].get("commands")
     ],
 )
@@ -365,13 +370,16 @@ def test_every_client(client, name, driver, start):
                 step(world)
                 continue
             answer = ask(step[0].replace("$1", kept))
-            match = re.fullmatch(f"(?:{step[1]})\n", answer)
+            wanted = step[1]
+            if client in RUNTIMES and step[0].startswith("send"):
+                wanted = re.sub(r"unavailable|refused:\w+", r"(?:\g<0>|in_doubt)", wanted)
+            match = re.fullmatch(f"(?:{wanted})\n", answer)
             assert match, f"{step[0][:50]}: {answer}"
             kept = match[1] if match.groups() else kept
 
 
 @pytest.mark.parametrize("seed", os.environ.get("GATEWAY_SEEDS", "1").split())
-@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.parametrize("client", [*CLIENTS, *RUNTIMES])
 def test_every_outcome_agrees_with_the_ledger_behind_a_faulty_gateway(client, seed, driver, start):
     rng, said = random.Random(f"{seed} {client}"), {}
     with ExitStack() as stack:
@@ -394,6 +402,34 @@ def test_every_outcome_agrees_with_the_ledger_behind_a_faulty_gateway(client, se
             meant = {"applied": "applied", "again": "applied", "rejected": reason, "in_doubt": code}
             assert code == meant.get(kind, "transaction_unknown"), f"{id}: {word}"
     assert {"applied", "again"} & set(said.values())
+
+
+@pytest.mark.parametrize("client", ["typescript", *RUNTIMES])
+def test_a_refusal_of_a_request_that_fetch_may_have_repeated_leaves_doubt(client, driver, start):
+    with ExitStack() as stack:
+        world = World(start, stack, 1, [])
+        ask = started(driver(client), 30, world, stack, OPTIONS="transport")
+        assert ask("send first,ann,1,1 self,shop,1,1") == "applied refused:same_account\n"
+        tries(g.instead(*g.REVOKED))(world)
+        assert ask(f"send {A}") == "in_doubt\n"
+
+
+@pytest.mark.parametrize("client", ["asyncio", "swift", "typescript", "go"])
+def test_a_cancelled_call_does_not_change_the_node(client, driver, start):
+    with ExitStack() as stack:
+        world = World(start, stack, 1, [])
+        other = World(lambda *_: world.cluster, stack, 1, [])
+        world.urls += other.urls
+        ask = started(driver(client), 30, world, stack)
+        assert ask(f"send {A}") in ("applied\n", "again\n")
+        tries(g.instead(*g.REVOKED))(other)
+        for turn in range(3):
+            released = threading.Event()
+            tries(lambda *_, released=released: released.wait(30), g.passed)(world)
+            assert ask(f"together c{turn},ann,1,1,0,100") != "applied\n"
+            released.set()
+            tries(g.passed)(world)
+            assert ask(f"send p{turn},ann,1,1") == "applied\n"
 
 
 @pytest.mark.parametrize("client", ["asyncio", "swift", "typescript", "go"])

@@ -1,12 +1,24 @@
 """The TypeScript and Go clients beyond the scenarios of test_clients.py, and pytest's fixtures."""
 
 import re
+import shutil
 import sys
 from pathlib import Path
 
 import pytest
 import syncpay as s
-from conftest import BIN, ENVIRONMENT, ROOT, eventually, run
+from conftest import (
+    BIN,
+    BUN,
+    DENO,
+    DENO_OPTIONS,
+    ENVIRONMENT,
+    HERE,
+    ROOT,
+    RUNTIMES,
+    eventually,
+    run,
+)
 from syncpay.testing import fresh_ledger
 
 
@@ -80,3 +92,47 @@ def test_markers_add_up_and_a_killed_pytest_leaves_nothing(tmp_path):
     run(*words, cwd=tmp_path, env=variables, status=-9)
     node = (tmp_path / "pids").read_text().split()[0]
     eventually(lambda: not Path(f"/proc/{node}/exe").exists() and not [*tmp_path.glob("syncpay-*")])
+
+
+@pytest.mark.parametrize("runtime", [(*DENO, "test", *DENO_OPTIONS), (*BUN, "test")], ids=RUNTIMES)
+def test_every_call_of_the_typescript_client_on_other_runtimes(runtime, start, node_project):
+    variables = ENVIRONMENT | {"NODE_URL": start(1).urls[0]}
+    assert "11 pass" in run(*runtime, "./calls.mjs", cwd=node_project, env=variables)
+
+
+@pytest.mark.parametrize("target", ["bun", "node", "browser"])
+def test_a_bundle_of_bun_keeps_the_library(target, start, node_project, tmp_path):
+    readme = (node_project / "node_modules/syncpay/README.md").read_text()
+    example = re.search("```js\n(.*?)```", readme, re.DOTALL)[1]
+    source, bundle = node_project / f"{target}.mjs", tmp_path / "bundle.mjs"
+    source.write_text(example.replace("http://127.0.0.1:5001", start(1).urls[0]))
+    run(*BUN, "build", source, f"--target={target}", f"--outfile={bundle}")
+    assert run(*RUNTIMES["bun"], bundle) == "100.00\n"
+
+
+def test_go_get_fetches_the_module_once_it_is_named_and_tagged(tmp_path):
+    repository, user = tmp_path / "repository", tmp_path / "user"
+    shutil.copytree(ROOT / "tools", repository / "tools")
+    shutil.copytree(HERE / "drivers/go", repository / "Tests/Applications/drivers/go")
+    variables = ENVIRONMENT | {
+        "GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": f"url.file://{repository}.insteadOf",
+        "GIT_CONFIG_VALUE_0": "https://github.com/owner/syncpay", "GIT_ALLOW_PROTOCOL": "file",
+        "GOPROXY": "direct", "GOSUMDB": "off", "GOMODCACHE": str(tmp_path / "cache"),
+        "GOFLAGS": "-buildvcs=false -modcacherw",
+    }  # fmt: skip
+    git = "git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@example.com"
+    run(*git, "init")
+    run(*git, "add", ".")
+    tag = run(repository / "tools/name_go_module.sh", "https://github.com/owner/syncpay.git")
+    [tag] = re.findall(r"^tools/go/v[\d.]+$", tag, re.MULTILINE)
+    run(*git, "commit", "-am", "Name the module")
+    run(*git, "tag", tag)
+    run("go", "vet", "./...", cwd=repository / "Tests/Applications/drivers/go", env=ENVIRONMENT)
+    module = (repository / "tools/go/go.mod").read_text().split()[1]
+    user.mkdir()
+    (user / "main.go").write_text(
+        f'package main\nimport "{module}"\nfunc main() {{ print(syncpay.All) }}'
+    )
+    run("go", "mod", "init", "user", cwd=user, env=variables)
+    run("go", "get", f"{module}@{tag.rpartition('/')[2]}", cwd=user, env=variables)
+    assert run("go", "run", ".", cwd=user, env=variables) == "all"

@@ -26,6 +26,10 @@ import (
 // tryLimit is a little more than a node takes to say that an outcome is unknown.
 const tryLimit = 4 * time.Second
 
+// patience is how long cancelled calls may wait for a node in vain, before it is checked or asked
+// last.
+const patience = 500 * time.Millisecond
+
 // connectLimit ends a dial or a handshake, which net/http continues after its request has ended.
 const connectLimit = 10 * time.Second
 
@@ -77,8 +81,15 @@ type Client struct {
 	// confirmed has the URLs that have shown their cluster. Nothing else is sent to the others.
 	confirmed  map[string]bool
 	memberKeys map[string]bool
+	unanswered map[string]silence
 	// Requests name the ledger, and a node of another one refuses them.
 	ledger string
+}
+
+// silence is how long cancelled calls have waited for a node since its last reply, and until when.
+type silence struct {
+	waited time.Duration
+	until  time.Time
 }
 
 // NewClient checks the settings. It does not connect yet.
@@ -92,7 +103,7 @@ func NewClient(config Config) (*Client, error) {
 	}
 	c := &Client{
 		timeout: cmp.Or(config.Timeout, 10*time.Second), key: config.KeyFunc,
-		confirmed: map[string]bool{}, memberKeys: map[string]bool{},
+		confirmed: map[string]bool{}, memberKeys: map[string]bool{}, unanswered: map[string]silence{},
 	}
 	isBatching := config.KeyFunc == nil && config.Transport == nil
 	if config.Batching != nil {
@@ -246,14 +257,32 @@ func (c *Client) next(asked map[string]bool) (node string, isConfirmed bool) {
 }
 
 // demote makes a node that has failed the last to be asked. It may be another node by then.
-// If the caller has only ended a long poll, the node keeps its place, and the next call checks it.
-func (c *Client) demote(node string, keepsPlace bool) {
+// The caller holds the mutex.
+func (c *Client) demote(node string) {
+	c.urls = append(slices.DeleteFunc(c.urls, func(other string) bool { return other == node }), node)
+	clear(c.confirmed)
+}
+
+// noteEnd notes that a request has ended. A cancelled one says nothing about its node, but all
+// callers' deadlines may be too short to find it frozen. So after a long silence, the next call
+// first asks for the members, which a node answers at once. The node is demoted only if that check
+// stays unanswered too.
+func (c *Client) noteEnd(node string, sent time.Time, isCancelled, isCheck bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if !keepsPlace {
-		c.urls = append(slices.DeleteFunc(c.urls, func(other string) bool { return other == node }), node)
+	known, now := c.unanswered[node], time.Now()
+	waited := known.waited + min(now.Sub(sent), now.Sub(known.until))
+	if isCancelled && waited < patience {
+		c.unanswered[node] = silence{waited, now}
+		return
 	}
-	clear(c.confirmed)
+	c.unanswered[node] = silence{0, now}
+	if isCancelled {
+		delete(c.confirmed, node)
+		if isCheck {
+			c.demote(node)
+		}
+	}
 }
 
 // ask tries one node after the other, until a reply is final. It returns a *RefusedError or an
@@ -268,13 +297,14 @@ func (c *Client) ask(outer context.Context, q question) error {
 		for node, isConfirmed := c.next(asked); node != "" && ctx.Err() == nil; node, isConfirmed = c.next(asked) {
 			asked[node] = true
 			var answer *reply
-			if !isConfirmed {
+			if sent := time.Now(); !isConfirmed {
 				answer = c.confirm(ctx, node, q.began)
+				c.noteEnd(node, sent, answer != nil && outer.Err() != nil, true)
 			}
-			isLongPoll := answer == nil && q.wait > 0
-			if answer == nil {
+			if sent := time.Now(); answer == nil {
 				own := c.try(ctx, node, q)
 				answer = &own
+				c.noteEnd(node, sent, own.status == 0 && outer.Err() != nil, false)
 			}
 			if q.isFinal(answer) {
 				return nil
@@ -291,8 +321,11 @@ func (c *Client) ask(outer context.Context, q question) error {
 			}
 			rest = max(rest, min(answer.retryAfter, time.Second))
 			isOtherLedger = isOtherLedger && answer.problem != nil && answer.problem.Code == CodeOtherLedger
-			// Also if the caller's own deadline has passed, because the node may be frozen.
-			c.demote(node, isLongPoll && outer.Err() != nil)
+			if outer.Err() == nil {
+				c.mutex.Lock()
+				c.demote(node)
+				c.mutex.Unlock()
+			}
 		}
 		if isOtherLedger && ctx.Err() == nil {
 			const message = "Another cluster is at the nodes' addresses"

@@ -144,7 +144,6 @@ public final class LedgerClient: Sendable {
     var http = http.withLock { $0 }
     if let makeKey { http.apiKey = await makeKey().filter { !$0.isWhitespace } }
     policy.attempt += wait
-    policy.isLongPoll = wait > .zero
     var rounds = NodeRounds(seeds, policy, silent: silent)
     var causes = [String: String]()
     var isFirst = true

@@ -96,8 +96,7 @@ class Batch {
     for (const line of this.#sent.splice(0)) {
       if (line.outcome || !mayStayTogether) this.#dismiss(line);
     }
-    // After an abort the attempt counts as failed, because its node may be frozen.
-    return !this.#callers.size && !this.#ending.signal.aborted;
+    return !this.#callers.size;
   }
 
   async send(nodes: Nodes): Promise<void> {

@@ -21,6 +21,10 @@ export function isTransient({ status, code }: Refused): boolean {
 /** Whether a node's refusal holds for earlier tries too. Others speak only for their own. */
 export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_id_reused";
 
+/** Whether every node refuses these contents at any time, so that no copy can have been applied. */
+export const isOfContents = ({ status, code }: Refused): boolean =>
+  status === 400 && /^(account|amount|body|field|json|transaction_id)_|^same_account$/.test(code);
+
 /** Whether a node or a gateway may refuse a whole request because of one operation in it. */
 export const mayDependOnContents = (status = 0): boolean =>
   status >= 400 && status < 500 && ![408, 421, 425, 429].includes(status);

@@ -47,6 +47,9 @@ interface Span {
 
 /** A little more than a node takes to say that an outcome is unknown. */
 const tryMs = 4000;
+/** So long may aborted calls wait for a node in vain, before it is checked or asked last. */
+const patienceMs = 500;
+const membersPath = "/v1/members";
 
 const isLoopback = (url: string): boolean =>
   /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
@@ -85,6 +88,8 @@ export class Nodes {
   readonly #mayBePlain: boolean;
   readonly #confirmed = new Set<string>();
   readonly #memberKeys = new Set<unknown>();
+  /** How long aborted calls have waited for each node since its last reply, and until when. */
+  readonly #unanswered = new Map<string, { waitedMs: number; until: number }>();
   /** Requests name it, and a node of another ledger refuses them. */
   #ledger?: string;
 
@@ -122,7 +127,8 @@ export class Nodes {
     if (this.#ledger) headers["Syncpay-Ledger"] = this.#ledger;
     const { path, body } = question.request();
     const silenceMs = limitMs + (question.waitMs ?? 0);
-    return attempt(send, {
+    const sent = performance.now();
+    const reply = await attempt(send, {
       url: url + path,
       headers,
       body,
@@ -130,11 +136,35 @@ export class Nodes {
       deadline,
       signal: question.signal,
     });
+    if (question.signal?.aborted && !reply.httpStatus) this.#noteAborted(url, sent, path);
+    else this.#unanswered.set(url, { waitedMs: 0, until: performance.now() });
+    return reply;
+  }
+
+  /** A node that has failed is asked last from now on, and may be another node by then. */
+  #demote(url: string): void {
+    this.#urls = [...this.#urls.filter((other) => other !== url), url];
+    this.#confirmed.clear();
+  }
+
+  /**
+   * An aborted call says nothing about a node, but all callers' deadlines may be too short to find
+   * it frozen. So after a long silence, the next call first asks for the members, which a node
+   * answers at once. The node is demoted only if that stays unanswered too.
+   */
+  #noteAborted(url: string, sent: number, path: string): void {
+    const until = performance.now();
+    const known = this.#unanswered.get(url) ?? { waitedMs: 0, until: sent };
+    const waitedMs = known.waitedMs + until - Math.max(sent, known.until);
+    this.#unanswered.set(url, { waitedMs: waitedMs < patienceMs ? waitedMs : 0, until });
+    if (waitedMs < patienceMs) return;
+    this.#confirmed.delete(url);
+    if (path === membersPath) this.#demote(url);
   }
 
   /** Learns the members from a node. Returns the failure if it is none of this cluster. */
   async #confirm(url: string, question: Question, span: Span): Promise<Reply | undefined> {
-    const request = () => ({ path: "/v1/members" });
+    const request = () => ({ path: membersPath });
     const reply = await this.#try(url, { ...question, request, waitMs: 0 }, span);
     const failure = (cause: string): Reply => ({ status: 0, cause, mayHaveRecorded: false });
     if (reply.status !== 200) return { ...reply, mayHaveRecorded: false };
@@ -186,12 +216,7 @@ export class Nodes {
         if (question.isFinal(reply)) return;
         if (isLasting(reply)) throw reply.problem;
         causes.set(url, reply.cause);
-        // It has failed: it is asked last from now on, and may be another node by then.
-        // If the caller has only ended a long poll, it keeps its place, and the next call checks it.
-        if (failure || !question.waitMs || !signal?.aborted) {
-          this.#urls = [...this.#urls.filter((other) => other !== url), url];
-        }
-        this.#confirmed.clear();
+        if (!signal?.aborted) this.#demote(url);
         restMs = Math.max(restMs, reply.retryAfterMs ?? 0);
         isOtherLedger &&= reply.problem?.code === "other_ledger";
       }

@@ -1,7 +1,13 @@
 // Sends lists of operations until each has a definite outcome.
 
 import * as answers from "./answers.js";
-import { endsDoubt, isTransient, leavesDoubt, mayDependOnContents } from "./classifier.js";
+import {
+  endsDoubt,
+  isOfContents,
+  isTransient,
+  leavesDoubt,
+  mayDependOnContents,
+} from "./classifier.js";
 import { InDoubt, Refused, Rejected, SyncpayError } from "./errors.js";
 import type { CallOptions, Nodes } from "./nodes.js";
 import { Operation, refuseDroppedIds } from "./operations.js";
@@ -69,7 +75,11 @@ export function end(line: Line, error: SyncpayError): void {
  */
 export function record(reply: Reply, lines: Line[], isBrief = false): boolean {
   const items = itemsAbout(reply, lines, isBrief ? answers.briefEvent : answers.event);
-  for (const line of lines) line.isInDoubt ||= reply.mayHaveRecorded;
+  for (const [place, line] of lines.entries()) {
+    const said = reply.problem ?? items[place];
+    const excludesCopies = said instanceof Refused && isOfContents(said);
+    line.isInDoubt ||= reply.mayHaveRecorded || (reply.mayBeRepeat && !excludesCopies);
+  }
   for (const [place, item] of items.entries()) {
     const line = lines[place];
     if (!(item instanceof Refused)) {

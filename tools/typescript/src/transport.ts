@@ -3,7 +3,7 @@
 import { type Fields, object, text } from "./answers.js";
 import { isOfNode, isTransient, leavesDoubt } from "./classifier.js";
 import { Refused } from "./errors.js";
-import { guarded } from "./repeats.js";
+import { sendingOnce } from "./repeats.js";
 import { onAbort } from "./waiting.js";
 
 export interface Reply {
@@ -17,6 +17,8 @@ export interface Reply {
   retryAfterMs?: number;
   /** The status of any response, also of one that no node has written. */
   httpStatus?: number;
+  /** Whether `fetch` may have sent the request before, and hidden what became of that. */
+  mayBeRepeat?: boolean;
 }
 
 export interface Attempt {
@@ -78,12 +80,9 @@ function reply(answer: Response, content: string, isRead: boolean): Reply {
 
 export async function attempt(send: typeof fetch, request: Attempt): Promise<Reply> {
   const isRead = request.body === undefined || request.url.endsWith("?dry_run=true");
-  if (isRead) return once(send, request, isRead);
-  const guard = await guarded(send);
-  const last = await once(guard.send, request, isRead);
-  return last.status !== 200 && guard.hasHiddenResponse()
-    ? { ...last, mayHaveRecorded: true }
-    : last;
+  if (isRead || request.signal?.aborted) return once(send, request, isRead);
+  const single = sendingOnce(send);
+  return { ...(await once(single ?? send, request, isRead)), mayBeRepeat: !single };
 }
 
 async function once(send: typeof fetch, request: Attempt, isRead: boolean): Promise<Reply> {

@@ -9,8 +9,6 @@ package struct RetryPolicy: Sendable {
   /// The time limit of one attempt. Later attempts get as long as has already passed, so that a
   /// slow response can arrive.
   package var attempt: Duration
-  /// Whether a node may wait before it answers, so that a cancelled try does not show it is frozen.
-  package var isLongPoll = false
   /// The first pause.
   package var backoffMin: Duration = .milliseconds(50)
   /// The longest pause.
@@ -32,31 +30,50 @@ package struct RetryPolicy: Sendable {
 /// The nodes that did not answer their last request. They are asked last, so that a node that hangs
 /// does not delay each request.
 package final class SilentNodes: Sendable {
-  private let urls = Mutex<Set<String>>([])
-  /// The nodes at which a long poll was cancelled, the latest last. They precede the silent ones.
-  private let suspects = Mutex<[String]>([])
+  private struct State {
+    var silent: Set<String> = []
+    /// The nodes for which cancelled calls have waited long, the latest last.
+    var suspects: [String] = []
+    /// How long cancelled calls have waited for each node since its last reply, and until when.
+    var unanswered: [String: (waited: Duration, until: ContinuousClock.Instant)] = [:]
+  }
+
+  /// So long may cancelled calls wait for a node in vain, before it is a suspect.
+  private static let patience: Duration = .milliseconds(500)
+
+  private let state = Mutex(State())
 
   /// Begins with no silent node.
   package init() {}
 
-  fileprivate func note(_ node: NodeAddress, isSilent: Bool, isSuspect: Bool = false) {
-    suspects.withLock { urls in
-      urls.removeAll { $0 == node.url }
-      if isSuspect { urls.append(node.url) }
+  fileprivate func note(_ node: NodeAddress, isSilent: Bool) {
+    state.withLock { state in
+      state.suspects.removeAll { $0 == node.url }
+      state.unanswered[node.url] = (.zero, .now)
+      if isSilent { state.silent.insert(node.url) } else { state.silent.remove(node.url) }
     }
-    guard !isSuspect else { return }
-    urls.withLock { urls in
-      if isSilent { urls.insert(node.url) } else { urls.remove(node.url) }
+  }
+
+  /// A cancelled call says nothing about a node, but all callers' deadlines may be too short to
+  /// find it frozen. So after a long silence it is asked late, though before the silent nodes.
+  fileprivate func noteCancelled(_ node: NodeAddress, sent: ContinuousClock.Instant) {
+    state.withLock { state in
+      let now: ContinuousClock.Instant = .now
+      let known = state.unanswered[node.url] ?? (.zero, sent)
+      let waited: Duration = known.waited + (now - max(sent, known.until))
+      state.unanswered[node.url] = (waited < Self.patience ? waited : .zero, now)
+      guard waited >= Self.patience else { return }
+      state.suspects.removeAll { $0 == node.url }
+      state.suspects.append(node.url)
     }
   }
 
   /// Returns the nodes in the order in which to ask them, from `first` on.
   fileprivate func order(of nodes: [NodeAddress], startingAt first: Int) -> [NodeAddress] {
-    let urls = urls.withLock { $0 }
+    let known: State = state.withLock { $0 }
     let all = nodes.indices.map { nodes[(first + $0) % nodes.count] }
-    let suspects = suspects.withLock { $0 }
     func rank(_ node: NodeAddress) -> Int {
-      urls.contains(node.url) ? .max : suspects.firstIndex(of: node.url) ?? -1
+      known.silent.contains(node.url) ? .max : known.suspects.firstIndex(of: node.url) ?? -1
     }
     return all.sorted { rank($0) < rank($1) }
   }
@@ -122,13 +139,18 @@ package struct NodeRounds {
   package mutating func send(
     _ request: NodeRequest, _ attempt: Attempt, with client: NodeClient
   ) async throws(NoAnswer) -> Answer {
+    let sent: ContinuousClock.Instant = .now
     do {
       let answer = try await client.send(request, to: attempt.node, within: attempt.limit)
       silent.note(attempt.node, isSilent: false)
       retryAfter = answer.retryAfter ?? retryAfter
       return answer
     } catch {
-      silent.note(attempt.node, isSilent: true, isSuspect: policy.isLongPoll && Task.isCancelled)
+      if Task.isCancelled {
+        silent.noteCancelled(attempt.node, sent: sent)
+      } else {
+        silent.note(attempt.node, isSilent: true)
+      }
       throw error
     }
   }
