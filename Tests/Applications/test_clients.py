@@ -410,8 +410,19 @@ def test_a_refusal_of_a_request_that_fetch_may_have_repeated_leaves_doubt(client
         world = World(start, stack, 1, [])
         ask = started(driver(client), 30, world, stack, OPTIONS="transport")
         assert ask("send first,ann,1,1 self,shop,1,1") == "applied refused:same_account\n"
-        tries(g.instead(*g.REVOKED))(world)
-        assert ask(f"send {A}") == "in_doubt\n"
+        for refusal in g.REVOKED, (400, g.TOO_PRECISE | {"code": "amount_too_large"}):
+            tries(g.instead(*refusal))(world)
+            assert ask(f"send {A}") == "in_doubt\n"
+
+
+@pytest.mark.parametrize("client", ["asyncio", "typescript", "go"])
+def test_many_calls_work_with_few_files(client, driver, start):
+    with ExitStack() as stack:
+        world = SimpleNamespace(urls=start(1).urls)
+        ask = started(["prlimit", "-n200", *driver(client)], 60, world, stack, OPTIONS="off")
+        calls = " ".join(f"p{n},ann,1,1,0,0" for n in range(600))
+        assert set(ask(f"together {calls}").split()) == {"applied"}
+        assert len(os.listdir(f"/proc/{ask.pid}/fd")) < 190
 
 
 @pytest.mark.parametrize("client", ["asyncio", "swift", "typescript", "go"])

@@ -78,10 +78,12 @@ def drawn(draw, number, is_dated):
     dated = {"value_date": day} if is_dated else {}
     change = {"type": "change_account", "account": name}
     operation = draw.choice([
-        payment("bank", name, "7", **dated), payment(name, other, draw.choice(["3", "99"]), **dated),
+        payment("bank", name, "7", **dated),
+        payment(name, other, draw.choice(["3", "99"]), **dated),
         payment(name, "shop", "2", type="hold"), {"type": "void", "hold": f"op{number - 1}"},
         {"type": "adjust_hold", "hold": "held", "amount": str(draw.randint(1, 9))},
-        change | {"ceiling": str(draw.randint(500, 900))}, change | {"metadata": {"n": str(number)}},
+        change | {"ceiling": str(draw.randint(500, 900))},
+        change | {"metadata": {"n": str(number)}},
         {"type": "change_account", "account": "cyd", "state": draw.choice(["open", "frozen"])},
     ])  # fmt: skip
     return operation | {"transaction_id": f"op{number}"}

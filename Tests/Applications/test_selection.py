@@ -166,7 +166,8 @@ def test_named_accounts_are_the_same_among_few_and_many_currencies(start):
 
     def pages(query):
         first = http.get(f"/v1/accounts?account=c&account=a&account=x&limit=3{query}").json()
-        return [(one["account"], one["currency"]) for one in first["accounts"]], first["next_cursor"]
+        keys = [(one["account"], one["currency"]) for one in first["accounts"]]
+        return keys, first["next_cursor"]
 
     before = pages(""), pages("&currency=USD")
     assert before[0][0] == [("a", "EUR"), ("a", "USD"), ("c", "EUR")] and before[0][1]

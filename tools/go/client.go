@@ -26,9 +26,11 @@ import (
 // tryLimit is a little more than a node takes to say that an outcome is unknown.
 const tryLimit = 4 * time.Second
 
-// patience is how long cancelled calls may wait for a node in vain, before it is checked or asked
-// last.
-const patience = 500 * time.Millisecond
+// patience is how long cancelled calls may wait for a node in vain, before it is checked.
+// After checkPatience for that check, it is demoted.
+const patience, checkPatience = 500 * time.Millisecond, 2 * time.Second
+
+const membersPath = "/v1/members"
 
 // connectLimit ends a dial or a handshake, which net/http continues after its request has ended.
 const connectLimit = 10 * time.Second
@@ -82,6 +84,7 @@ type Client struct {
 	confirmed  map[string]bool
 	memberKeys map[string]bool
 	unanswered map[string]silence
+	lanes      map[laneName]*lane
 	// Requests name the ledger, and a node of another one refuses them.
 	ledger string
 }
@@ -104,6 +107,7 @@ func NewClient(config Config) (*Client, error) {
 	c := &Client{
 		timeout: cmp.Or(config.Timeout, 10*time.Second), key: config.KeyFunc,
 		confirmed: map[string]bool{}, memberKeys: map[string]bool{}, unanswered: map[string]silence{},
+		lanes: map[laneName]*lane{},
 	}
 	isBatching := config.KeyFunc == nil && config.Transport == nil
 	if config.Batching != nil {
@@ -158,7 +162,7 @@ func isSecure(node string) bool { return strings.HasPrefix(strings.ToLower(node)
 
 func isLoopback(node string) bool {
 	parts, err := url.Parse(node)
-	return err == nil && (parts.Hostname() == "localhost" || net.ParseIP(parts.Hostname()).IsLoopback())
+	return err == nil && (strings.TrimSuffix(parts.Hostname(), ".") == "localhost" || net.ParseIP(parts.Hostname()).IsLoopback())
 }
 
 // question is a request with all its tries.
@@ -197,12 +201,21 @@ func (c *Client) try(ctx context.Context, node string, q question) reply {
 	if q.body != nil {
 		body = q.body()
 	}
-	return attempt(ctx, c.http, node+q.path, header, body, max(tryLimit, time.Since(q.began))+q.wait)
+	once := func() reply {
+		sent := time.Now()
+		answer := attempt(ctx, c.http, node+q.path, header, body, max(tryLimit, sent.Sub(q.began))+q.wait)
+		c.noteEnd(node, sent, answer.status == 0 && ctx.Err() != nil, q.path == membersPath)
+		return answer
+	}
+	if q.wait > 0 {
+		return once()
+	}
+	return c.lane(laneName{node, body == nil && q.path != membersPath}).run(ctx, once)
 }
 
 // confirm learns the members from a node. It returns the failure if that is none of this cluster.
 func (c *Client) confirm(ctx context.Context, node string, began time.Time) *reply {
-	answer := c.try(ctx, node, question{path: "/v1/members", began: began})
+	answer := c.try(ctx, node, question{path: membersPath, began: began})
 	if answer.body == nil {
 		answer.mayHaveRecorded = false
 		return &answer
@@ -272,7 +285,7 @@ func (c *Client) noteEnd(node string, sent time.Time, isCancelled, isCheck bool)
 	defer c.mutex.Unlock()
 	known, now := c.unanswered[node], time.Now()
 	waited := known.waited + min(now.Sub(sent), now.Sub(known.until))
-	if isCancelled && waited < patience {
+	if isCancelled && (waited < patience || isCheck && waited < checkPatience) {
 		c.unanswered[node] = silence{waited, now}
 		return
 	}
@@ -297,14 +310,12 @@ func (c *Client) ask(outer context.Context, q question) error {
 		for node, isConfirmed := c.next(asked); node != "" && ctx.Err() == nil; node, isConfirmed = c.next(asked) {
 			asked[node] = true
 			var answer *reply
-			if sent := time.Now(); !isConfirmed {
+			if !isConfirmed {
 				answer = c.confirm(ctx, node, q.began)
-				c.noteEnd(node, sent, answer != nil && outer.Err() != nil, true)
 			}
-			if sent := time.Now(); answer == nil {
+			if answer == nil {
 				own := c.try(ctx, node, q)
 				answer = &own
-				c.noteEnd(node, sent, own.status == 0 && outer.Err() != nil, false)
 			}
 			if q.isFinal(answer) {
 				return nil

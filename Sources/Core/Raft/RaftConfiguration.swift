@@ -35,8 +35,8 @@ package struct RaftConfiguration: Sendable {
   /// For how many ticks after a leader's message this node helps nobody else to be elected, so that
   /// the leader can hold a lease. 0 if leases are disabled.
   var promisedTicks: Int { leaseTicks > 0 ? electionTicksMin : 0 }
-  /// The longest lasting round trip between a leader and its majority. A request at a follower takes
-  /// up to three of them, so it is at most 1.5 seconds unless elections take longer too.
+  /// The longest lasting round trip between a leader and its majority. A request at a follower
+  /// takes up to three of them, so it is at most 1.5 seconds unless elections take longer too.
   package var roundTripTicksMax: Int { min(3 * electionTicksMin, max(electionTicksMin, 150)) }
   /// Faults injected by the simulator; empty everywhere else.
   package var canary: RaftCanary = []

@@ -6,18 +6,21 @@ and whatever it raises must reach the caller, even a TimeoutError or another OSE
 
 import contextlib
 import os
-import queue
 import select
 import socket
 import threading
 import time
+from concurrent.futures import Future, wait
 from typing import Any
 
+from .addresses import Address
 from .attempts import Request
 from .connections import READ_BYTES
 
 # What getaddrinfo returns for one address.
 Found = tuple[socket.AddressFamily, socket.SocketKind, int, str, Any]
+# The lookups that are under way, by process and address.
+_LOOKUPS: dict[tuple[int, Address], Future[list[Found] | OSError]] = {}
 
 
 def seconds_for_address(end: float, count: int) -> float:
@@ -34,25 +37,36 @@ def _is_ready(connected: socket.socket, seconds: float, to_send: bool) -> bool:
     return any(select.select(readers, writers, writers, seconds))
 
 
-def _resolve(request: Request) -> list[Found] | OSError:
-    answers: queue.SimpleQueue[list[Found] | OSError] = queue.SimpleQueue()
-    address = request.address
+def look_up(address: Address) -> Future[list[Found] | OSError]:
+    """Resolves a name in a thread, because the resolver has no timeout. Concurrent callers share
+    that thread, so that a name which hangs uses up nothing."""
+    key = os.getpid(), address
+    new: Future[list[Found] | OSError] = Future()
+    # One caller must not cancel it for the others.
+    new.set_running_or_notify_cancel()
 
-    def look_up() -> None:
+    def resolve() -> None:
+        found: list[Found] | OSError
         try:
-            answers.put([*socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)])
+            found = [*socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)]
         except OSError as error:
-            answers.put(error)
+            found = error
+        finally:
+            _LOOKUPS.pop(key, None)
+        new.set_result(found)
 
     if address.ip:
-        look_up()
+        family = socket.AF_INET if address.ip.version == 4 else socket.AF_INET6
+        new.set_result([(family, socket.SOCK_STREAM, 0, "", (address.host, address.port))])
+    elif (running := _LOOKUPS.setdefault(key, new)) is not new:
+        return running
     else:
-        # The resolver has no timeout of its own.
-        threading.Thread(target=look_up, name="syncpay-resolver", daemon=True).start()
-    try:
-        return answers.get(timeout=request.seconds_left())
-    except queue.Empty:
-        return TimeoutError()
+        try:
+            threading.Thread(target=resolve, name="syncpay-resolver", daemon=True).start()
+        except BaseException:
+            _LOOKUPS.pop(key, None)
+            raise
+    return new
 
 
 def _connect_to(found: Found, seconds: float) -> socket.socket | OSError:
@@ -75,7 +89,8 @@ def _connect_to(found: Found, seconds: float) -> socket.socket | OSError:
 def connect(request: Request) -> socket.socket | OSError:
     """One time limit covers the name and all its addresses."""
     end = time.monotonic() + request.seconds_left()
-    addresses = _resolve(request)
+    lookup = look_up(request.address)
+    addresses = lookup.result() if wait([lookup], request.seconds_left()).done else TimeoutError()
     if isinstance(addresses, OSError):
         return addresses
     result: socket.socket | OSError = OSError(f"{request.address.host} has no address")

@@ -23,8 +23,8 @@ T = TypeVar("T")
 # An exchange yields bytes that must be sent, or None to get the next bytes that arrive.
 Exchange = Generator[bytes | None, bytes, T]
 
-# The failures of the network, and of a response that is malformed.
-FAILURES = (OSError, EOFError, h11.RemoteProtocolError, zlib.error)
+# The failures of TLS, and of a response that is missing or malformed.
+FAILURES = (ssl.SSLError, gzip.BadGzipFile, EOFError, h11.ProtocolError, zlib.error)
 READ_BYTES = 1 << 16
 # The most idle connections to one address, and how long they may be idle. Gateways end idle
 # connections too, and a write that meets such an end is in doubt.
@@ -84,7 +84,7 @@ class Connection:
         while True:
             data = yield from self._receive()
             if not data and not head:
-                raise ConnectionError("the connection was closed without a response")
+                raise EOFError("the connection was closed without a response")
             self._http.receive_data(data)
             while (event := self._http.next_event()) is not h11.NEED_DATA:
                 if type(event) is h11.Response:
@@ -96,7 +96,7 @@ class Connection:
                     content = _decoded(b"".join(pieces), fields)
                     return Response(head.status_code, dict(fields), content)
                 elif type(event) is not h11.InformationalResponse:
-                    raise ConnectionError("the response is not HTTP/1.1")
+                    raise EOFError("the response is not HTTP/1.1")
 
     def _receive(self) -> Exchange[bytes]:
         """The next bytes of the response; none at the end of the connection."""
@@ -184,8 +184,9 @@ class Pool:
     def adopt(self, connected: socket.socket, address: Address) -> Connection:
         """A new connection. It must be given to `release`."""
         connection = Connection(connected, address)
-        connected.setblocking(False)
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        # Some systems refuse that if the server has closed it, which the exchange will find.
+        with contextlib.suppress(OSError):
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._busy.add(connection)
         return connection
 

@@ -30,7 +30,7 @@ class Lane:
             except TimeoutError:
                 return Reply(cause="no free connection in time")
         try:
-            # Otherwise each of the waiting attempts would find out for itself that a node is frozen.
+            # Otherwise each waiting attempt would find out for itself that a node is frozen.
             if self._failed > began > self._answered:
                 return Reply(cause="earlier requests have got no response")
             reply = await attempt(request)

@@ -12,8 +12,9 @@ from .values import UNREADABLE, Fields
 
 # A little more than a node takes to say that an outcome is unknown.
 TRY_SECONDS = 4.0
-# So long may cancelled calls wait for a node in vain, before it is checked or asked last.
+# So long may cancelled calls wait for a node in vain, before it is checked, and then demoted.
 _PATIENCE_SECONDS = 0.5
+_CHECK_PATIENCE_SECONDS = 2.0
 _USUAL = ("Accept", "*/*"), ("Accept-Encoding", "gzip, deflate"), ("User-Agent", "syncpay-python")
 
 
@@ -104,8 +105,9 @@ class Nodes:
         now = time.monotonic()
         waited, until = self._unanswered.get(url, (0, sent))
         waited += now - max(sent, until)
-        self._unanswered[url] = (waited if waited < _PATIENCE_SECONDS else 0, now)
-        if waited >= _PATIENCE_SECONDS:
+        is_patient = waited < (_CHECK_PATIENCE_SECONDS if was_check else _PATIENCE_SECONDS)
+        self._unanswered[url] = (waited if is_patient else 0, now)
+        if not is_patient:
             self.confirmed -= {url}
             if was_check:
                 self._demote(url)

@@ -34,6 +34,8 @@ class _Attempt:
     def __init__(self, request: Request) -> None:
         self.request = request
         self.connection: Connection | None = None
+        # What a step has met. Any other exception may come from the handler of a signal.
+        self.failure: Exception | None = None
 
     def steps(self, pool: Pool, tls: ssl.SSLContext) -> Generator[bytes | None, Any, Reply]:
         address, message = self.request.address, self.request.message
@@ -52,12 +54,14 @@ class _Attempt:
                 self.request.headers, message.body,
             )  # fmt: skip
             return reply_to(message, response)
-        except TimeoutError:
-            cause = "no response in time" if is_sent else "no connection in time"
-            return Reply(cause=cause, may_have_recorded=is_sent)
-        except FAILURES as error:
-            return Reply(cause=str(error) or type(error).__name__, may_have_recorded=is_sent)
-        except Exception as error:  # noqa: BLE001
+        except Exception as error:
+            if error is not self.failure and not isinstance(error, FAILURES):
+                raise
+            if isinstance(error, TimeoutError):
+                cause = "no response in time" if is_sent else "no connection in time"
+                return Reply(cause=cause, may_have_recorded=is_sent)
+            if isinstance(error, (OSError, *FAILURES)):
+                return Reply(cause=str(error) or type(error).__name__, may_have_recorded=is_sent)
             return Reply(may_have_recorded=is_sent, error=error)
         finally:
             if self.connection:
@@ -91,9 +95,11 @@ class Blocking(Transport):
                 data = next(steps)
                 while True:
                     result = self._perform(attempt, data)
-                    data = (
-                        steps.throw(result) if isinstance(result, OSError) else steps.send(result)
-                    )
+                    if isinstance(result, OSError):
+                        attempt.failure = result
+                        data = steps.throw(result)
+                    else:
+                        data = steps.send(result)
             except StopIteration as end:
                 reply: Reply = end.value
                 return reply
@@ -150,6 +156,7 @@ class Awaiting(Transport):
                     try:
                         result = await self._perform(loop, attempt, data)
                     except Exception as error:  # noqa: BLE001
+                        attempt.failure = error
                         data = steps.throw(error)
                     else:
                         data = steps.send(result)
@@ -188,15 +195,14 @@ class Awaiting(Transport):
         return b""
 
     async def _connect(self, loop: asyncio.AbstractEventLoop, request: Request) -> socket.socket:
-        host, port = request.address.host, request.address.port
         end = time.monotonic() + request.seconds_left()
-        if request.address.ip:
-            # It needs no name server, so it does not block.
-            found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        else:
+        lookup = blocking_io.look_up(request.address)
+        if not lookup.done():
             async with asyncio.timeout(request.seconds_left()):
-                found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        failure = OSError(f"{host} has no address")
+                await asyncio.wrap_future(lookup)
+        if isinstance(found := lookup.result(), OSError):
+            raise found
+        failure = OSError(f"{request.address.host} has no address")
         for place, (family, kind, protocol, _, address) in enumerate(found):
             try:
                 with contextlib.ExitStack() as unless_connected:

@@ -23,7 +23,10 @@ export const endsDoubt = ({ code }: Refused): boolean => code === "transaction_i
 
 /** Whether every node refuses these contents at any time, so that no copy can have been applied. */
 export const isOfContents = ({ status, code }: Refused): boolean =>
-  status === 400 && /^(account|amount|body|field|json|transaction_id)_|^same_account$/.test(code);
+  status === 400 &&
+  /^(account|amount|body|field|json|transaction_id)_|^same_account$/.test(code) &&
+  // This limit is a setting of each node.
+  code !== "amount_too_large";
 
 /** Whether a node or a gateway may refuse a whole request because of one operation in it. */
 export const mayDependOnContents = (status = 0): boolean =>

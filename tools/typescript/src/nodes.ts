@@ -2,6 +2,7 @@
 
 import { list, object } from "./answers.js";
 import { Refused, Unavailable } from "./errors.js";
+import { Lane } from "./lanes.js";
 import { known } from "./options.js";
 import { attempt, isLasting, type Reply } from "./transport.js";
 import { pause, requireLive } from "./waiting.js";
@@ -47,12 +48,12 @@ interface Span {
 
 /** A little more than a node takes to say that an outcome is unknown. */
 const tryMs = 4000;
-/** So long may aborted calls wait for a node in vain, before it is checked or asked last. */
-const patienceMs = 500;
+/** So long may aborted calls wait for a node in vain, before it is checked, and then demoted. */
+const patienceMs = { request: 500, check: 2000 };
 const membersPath = "/v1/members";
 
 const isLoopback = (url: string): boolean =>
-  /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
+  /^(localhost\.?|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
 const isSecure = (url: string): boolean => url.startsWith("https:");
 
 function nodeUrl(text: string): string {
@@ -90,6 +91,7 @@ export class Nodes {
   readonly #memberKeys = new Set<unknown>();
   /** How long aborted calls have waited for each node since its last reply, and until when. */
   readonly #unanswered = new Map<string, { waitedMs: number; until: number }>();
+  readonly #lanes = new Map<string, Lane>();
   /** Requests name it, and a node of another ledger refuses them. */
   #ledger?: string;
 
@@ -127,18 +129,27 @@ export class Nodes {
     if (this.#ledger) headers["Syncpay-Ledger"] = this.#ledger;
     const { path, body } = question.request();
     const silenceMs = limitMs + (question.waitMs ?? 0);
-    const sent = performance.now();
-    const reply = await attempt(send, {
-      url: url + path,
-      headers,
-      body,
-      silenceMs,
-      deadline,
-      signal: question.signal,
-    });
-    if (question.signal?.aborted && !reply.httpStatus) this.#noteAborted(url, sent, path);
-    else this.#unanswered.set(url, { waitedMs: 0, until: performance.now() });
-    return reply;
+    const { signal } = question;
+    const once = async (): Promise<Reply> => {
+      const sent = performance.now();
+      const reply = await attempt(send, {
+        url: url + path,
+        headers,
+        body,
+        silenceMs,
+        deadline,
+        signal,
+      });
+      if (signal?.aborted && !reply.httpStatus) this.#noteAborted(url, sent, path);
+      else this.#unanswered.set(url, { waitedMs: 0, until: performance.now() });
+      return reply;
+    };
+    if (question.waitMs) return once();
+    // Reads have their own lane, so that slow ones leave connections for payments.
+    const name = `${body !== undefined || path === membersPath} ${url}`;
+    const lane = this.#lanes.get(name) ?? new Lane();
+    this.#lanes.set(name, lane);
+    return lane.run(once, deadline, signal);
   }
 
   /** A node that has failed is asked last from now on, and may be another node by then. */
@@ -156,8 +167,9 @@ export class Nodes {
     const until = performance.now();
     const known = this.#unanswered.get(url) ?? { waitedMs: 0, until: sent };
     const waitedMs = known.waitedMs + until - Math.max(sent, known.until);
-    this.#unanswered.set(url, { waitedMs: waitedMs < patienceMs ? waitedMs : 0, until });
-    if (waitedMs < patienceMs) return;
+    const isPatient = waitedMs < patienceMs[path === membersPath ? "check" : "request"];
+    this.#unanswered.set(url, { waitedMs: isPatient ? waitedMs : 0, until });
+    if (isPatient) return;
     this.#confirmed.delete(url);
     if (path === membersPath) this.#demote(url);
   }

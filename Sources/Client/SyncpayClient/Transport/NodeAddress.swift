@@ -96,7 +96,7 @@ package struct NodeAddress: Hashable, Sendable {
 
   /// Whether this is an address of this machine's loopback interface.
   package var isLoopback: Bool {
-    isSocket || host == "localhost" || host == "::1"
+    isSocket || host == "localhost" || host == "localhost." || host == "::1"
       || host.hasPrefix("127.") && host.allSatisfy(".0123456789".contains)
   }
 }

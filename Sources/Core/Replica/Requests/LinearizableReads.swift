@@ -85,8 +85,8 @@ struct LinearizableReads {
     isOverdue = isOverdue && !asked.isEmpty
   }
 
-  /// Makes another request due if the latest one was sent at or before `tick`. The earlier ones stay
-  /// valid, because their answers may only be slow.
+  /// Makes another request due if the latest one was sent at or before `tick`. The earlier ones
+  /// stay valid, because their answers may only be slow.
   mutating func askOnceMore(ifAskedUpTo tick: Int) {
     asked.trimPrefix(while: \.reads.isEmpty)
     isOverdue = asked.last.map { $0.tick <= tick } ?? false

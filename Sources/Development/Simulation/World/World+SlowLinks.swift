@@ -97,7 +97,7 @@ extension World {
     return workload.calls.count - 1
   }
 
-  /// Checks that a request is acknowledged within the 4 seconds for which a client waits for a node.
+  /// Checks that a request is acknowledged within the 4 seconds that a client waits for a node.
   private func checkBatchesResume(_ count: Int, at healthy: [SimulatedHost], within limit: Int64) {
     let began: Int64 = now
     var calls: [Int] = []

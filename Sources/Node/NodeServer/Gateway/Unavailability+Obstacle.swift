@@ -70,14 +70,16 @@ extension Unavailability {
     case .behind(let batches):
       self.init(
         "behind", "this node has yet to apply \(batches) committed batches", retryAfterSeconds: 1)
-    case .slowLink(let nanoseconds):
-      self.init(
-        "slow_link",
-        "a round trip from this node to the leader takes \(nanoseconds / 1_000_000) ms",
-        retryAfterSeconds: 1)
+    case .slowLink(let nanoseconds): self.init(roundTripNanoseconds: nanoseconds)
     case .leaderRefuses(let reason): self.init(reason)
     case .notUpgraded(let shortfall): self.init(shortfall, name: name(shortfall.member))
     }
+  }
+
+  private init(roundTripNanoseconds time: Int64) {
+    self.init(
+      "slow_link", "a round trip from this node to the leader takes \(time / 1_000_000) ms",
+      retryAfterSeconds: 1)
   }
 
   private init(_ contradiction: LogContradiction, name: String) {

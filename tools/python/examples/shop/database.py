@@ -6,6 +6,8 @@ from psycopg.rows import TupleRow
 Database = psycopg.Connection[TupleRow]
 
 TABLES = """
+-- Concurrent runs take turns, because IF NOT EXISTS does not wait.
+SELECT pg_advisory_xact_lock(1);
 CREATE TABLE IF NOT EXISTS orders (
     order_id text PRIMARY KEY,
     customer text NOT NULL,
