@@ -289,6 +289,7 @@ def check(said, log):
             assert (outcome == "applied") == (sender == "users/ann"), context
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", os.environ.get("BATCHING_SEEDS", "1").split())
 @every_client
 def test_every_verdict_agrees_with_the_audit_while_nodes_die(client, seed, driver, guarded):

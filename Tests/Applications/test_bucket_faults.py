@@ -60,6 +60,7 @@ def test_a_longer_piece_of_another_writer_replaces_a_lost_one(site):
     assert s.restore()["events"] == s.histories()[0]["last_sequence"]
 
 
+@pytest.mark.slow
 def test_uploads_go_on_while_an_early_renewal_hangs(site, tmp_path):
     s = site()
     end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=30)

@@ -50,6 +50,7 @@ def test_cases_take_turns_and_a_resumed_run_measures_only_what_is_missing(tmp_pa
     assert "".join(order) == "ababaab"
 
 
+@pytest.mark.slow
 def test_postgresql_does_the_work_of_a_ledger():
     with postgres(accounts=1000) as peer:
         assert peer.load(clients=2, seconds=1)["rate"] > 0
@@ -100,6 +101,7 @@ def test_postgresql_does_the_work_of_checkouts():
             exception when check_violation then null; end $$""")
 
 
+@pytest.mark.slow
 def test_the_capacity_is_measured():
     words = "--bin", BIN, "--rates=50", "--seconds=1", "--segment-bytes=1000000"
     rows = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-2:]
@@ -109,6 +111,7 @@ def test_the_capacity_is_measured():
     assert checkouts[3] > results
 
 
+@pytest.mark.slow
 def test_the_growth_is_measured():
     words = sys.executable, ROOT / "tools/growth.py", "--bin", BIN, "--scale=1000"
     said = run(*words, "history", "--events=12000", "--restore-at=12000")

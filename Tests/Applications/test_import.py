@@ -367,6 +367,7 @@ def test_each_entry_of_a_journal_is_checked_and_booked_as_a_whole(start, tmp_pat
     assert report(cluster, *words)["made_before"] == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_journal", [False, True], ids=["payments", "journal"])
 def test_a_seeded_history_survives_kills_of_the_command_and_of_nodes(start, tmp_path, is_journal):
     cluster, count = strict(start, 3), size(250_000, 12_000)

@@ -40,6 +40,7 @@ def count(database, rows):
     return found[0]["count"] if found else None
 
 
+@pytest.mark.slow
 def test_a_long_report_delays_neither_other_readers_nor_the_delivery(earlier, relay, database):
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with subprocess.Popen(["psql", "-XAtq", database.url], **pipes) as report:
@@ -53,6 +54,7 @@ def test_a_long_report_delays_neither_other_readers_nor_the_delivery(earlier, re
     assert count(database, "operations WHERE value_date = '2021-11-30'") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "advice"), [(APPEND_ONLY, "UPDATE"), (SILENT, "UPDATE"), (VIEW, "ALTER")]
 )

@@ -294,6 +294,7 @@ class Model:
         assert [id for id in feed if id[0] == "p"] == list(self.payments)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(size(4, 1)))
 def test_rounds_of_disasters_agree_with_a_model(hosts, seed):
     rng, model, lost = random.Random(seed), Model(), set()

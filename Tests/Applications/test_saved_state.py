@@ -307,6 +307,7 @@ def test_a_file_that_is_corrupted_after_it_was_hashed_is_replaced(filled, folder
     assert "from the saved state" in restore(one, "--with-state")
 
 
+@pytest.mark.slow
 def test_an_outage_of_the_store_causes_no_full_replay(filled, store):
     one = filled(place="bucket")
     one.back_up("--with-state")

@@ -108,6 +108,7 @@ def kill_at_every_step(shop, chance, prepare, *flags):
             assert shop.run(*flags, *words, hold_seconds=2) in (0, 1, 75)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [int(os.environ.get("SYNCPAY_OUTBOX_SEED", "1"))])
 def test_each_order_is_paid_once_or_not_at_all_wherever_the_shop_is_killed(start, database, seed):
     shop, chance = Shop(start(3), database), random.Random(seed)

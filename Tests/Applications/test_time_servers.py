@@ -64,6 +64,7 @@ def test_a_server_that_is_listed_twice_outvotes_no_other(start, time_server, ali
     assert state(cluster) == ("unsynchronized", "local")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_one_cluster", [True, False])
 def test_nodes_that_list_each_other_need_a_real_source(tmp_path, time_server, is_one_cluster):
     real = time_server()

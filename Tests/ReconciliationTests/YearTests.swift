@@ -1,9 +1,10 @@
+import BuildInfo
 import PaymentFiles
 import Testing
 
 @Suite struct YearTests {
   /// Downloads overlap and repeat, and their proposals are paid late, twice and out of order.
-  @Test(arguments: Array(seeds("SYNCPAY_YEAR_SEEDS", count: 3)))
+  @Test(arguments: Array(seeds("SYNCPAY_YEAR_SEEDS", count: BuildMode.current == .release ? 3 : 1)))
   func `no entry is booked twice or reversed, and each fee by its month's end`(seed: UInt64) throws
   {
     var year = SeededYear(seed: seed)
