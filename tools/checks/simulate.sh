@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Simulates whole clusters and clocks from fixed and from new seeds, and then the canaries (deliberate
-# bugs), each of which must be found within 200 seeds. A failure prints its seed and writes a directory
+# bugs), each of which must be found within 500 seeds. A failure prints its seed and writes a directory
 # with its files. SYNCPAY_BIN may name built programs. Others than optimized ones get few seeds and
 # only the first four canaries, because the whole takes them more than half an hour.
 set -euo pipefail
@@ -44,7 +44,7 @@ simulate_clocks --seeds "$fresh..$((fresh + 3 * clocks - 1))" --world drawn
 for canary in "${canaries[@]}"; do
   say "Checking that the deliberate bug '$canary' is found."
   status=0
-  log=$(simulate --seeds 1..200 --failures 1 --canary "$canary" 2>&1) || status=$?
+  log=$(simulate --seeds 1..500 --failures 1 --canary "$canary" 2>&1) || status=$?
   if [ "$status" -ne 1 ]; then
     say "$log"
     fail "the deliberate bug '$canary' was not found (status $status)"

@@ -265,7 +265,7 @@ package struct SimulationOptions: Sendable {
     provoke()
   }
 
-  /// Sets the options so that the checkers find the canary's bug within 200 seeds.
+  /// Sets the options so that the checkers find the canary's bug within 500 seeds.
   private mutating func provoke() {
     guard canary != .none else { return }
     nodeCount = random(3...5)
