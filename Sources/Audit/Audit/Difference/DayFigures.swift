@@ -58,7 +58,7 @@ struct DayFigures {
       }
     }
     figures = figures.filter { $0.value.old != $0.value.new }
-    let wanted: Set<Day> = Set(figures.keys.map(\.day))
+    let wanted = Set(figures.keys.map(\.day))
     guard !wanted.isEmpty else { return }
     try forEachMovement(of: log, through: last) {
       $0 == $1 && wanted.contains($0)

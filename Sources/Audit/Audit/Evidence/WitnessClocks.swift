@@ -82,7 +82,7 @@ package struct WitnessClocks: Sendable {
   /// Compares the timestamps of one batch, or those of them whose corrected times are in a period.
   package mutating func compare(
     _ header: BatchHeader, _ records: borrowing RawSpan,
-    among selection: TimeSelection = TimeSelection()
+    among selection: TimeSelection = .init()
   ) {
     for place in witnesses.indices {
       let limit: Int64 = witnesses[place].limit(of: header.index)

@@ -23,8 +23,8 @@ struct RecordedOperations: Sendable {
 
   /// The last event before the first batch.
   private(set) var before: EventSequence = .zero
-  /// The operations that count, or nil for all. The batches at the ends of a
-  /// period have others too, which are applied but not reported.
+  /// The operations that count, or nil for all. The batches at the ends of a period have others
+  /// too, which are applied but not reported.
   var selection: TimeSelection?
   private var bytes: [UInt8] = []
   /// Where each record begins in `bytes`, and where the last one ends.

@@ -29,8 +29,7 @@ struct Outage: Sendable {
         .filter { $0.moment.isComparable || !clock.isComparable }
       var gaps: [ClosedRange<Int64>] = []
       var previous: ClockAnchor?
-      let discredited: Set<UInt32> = Set(
-        clock.shown.lazy.filter(\.sample.isDiscredited).map(\.sample.epoch))
+      let discredited = Set(clock.shown.lazy.filter(\.sample.isDiscredited).map(\.sample.epoch))
       for next in anchors {
         defer { previous = next }
         guard next.process != previous?.process ?? 0, gaps.count < countMax else { continue }

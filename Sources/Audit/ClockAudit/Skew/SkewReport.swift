@@ -210,7 +210,7 @@ extension AgreedLog {
   private func requireNodes(
     _ nodes: [NodeID], seen: [NodeID], through limit: LogIndex
   ) throws(AuditError) {
-    var known: Set<NodeID> = Set(seen)
+    var known = Set(seen)
     guard !known.isSuperset(of: nodes) else { return }
     try forEachBatch(through: limit) { _, records in
       var cursor = RecordCursor(records)
@@ -331,7 +331,8 @@ private func contradictions(
   _ known: [NodeID: [KnownMoment]], in scope: SkewScope
 ) -> [(node: NodeID, beyond: Int64)] {
   known.compactMap { node, moments in
-    let beyond = moments.lazy.filter { scope.contains($0.corrected) }.map(\.beyondBound).max() ?? 0
+    let beyond =
+      moments.lazy.filter { scope.selection.contains($0.corrected) }.map(\.beyondBound).max() ?? 0
     return beyond > 0 ? (node, beyond) : nil
   }.sorted { $0.node < $1.node }
 }

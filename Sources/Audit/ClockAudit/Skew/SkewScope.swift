@@ -37,8 +37,6 @@ struct SkewScope: Sendable {
     }
   }
 
-  func contains(_ time: Int64) -> Bool { period?.contains(time) ?? true }
-
   func overlaps(_ times: ClosedRange<Int64>) -> Bool { period?.overlaps(times) ?? true }
 }
 

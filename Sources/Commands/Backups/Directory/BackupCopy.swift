@@ -73,7 +73,8 @@ struct BackupCopy<Files: LogFileSystem> {
       copied.filter { !isLink && isCopy("\(partial)/\($0)", "\(backup)/\($0)") })
     let present: [String] =
       kept.isEmpty ? [folders[0]] : try files.list(log).map { "\(folders[0])/\($0)" }
-    for name in present + [folders[1], LeftOut.fileName, "evidence"] where !kept.contains(name) {
+    for name in present + [folders[1], BackupLayout.leftOutName, "evidence"]
+    where !kept.contains(name) {
       files.removeTree("\(partial)/\(name)")
     }
     let parents = Set(copied.map(LogSource.parent) + [BackupLayout.logName]).sorted()
@@ -152,7 +153,7 @@ struct BackupCopy<Files: LogFileSystem> {
     try copyState()
     let leftOut = try LeftOut(
       of: copied, after: last.index, end: end.checkpoint.index, unread: stop.damage ?? unread,
-      to: "\(partial)/\(LeftOut.fileName)")
+      to: "\(partial)/\(BackupLayout.leftOutName)")
     if !stop.reopensPeriods { try leftOut.requireNoClosing() }
     if !stop.revivesAccess { try leftOut.requireNoRevocation() }
     // A newer trust policy does not know this checkpoint's signers. The backup's last checkpoint

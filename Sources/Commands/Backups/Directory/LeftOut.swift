@@ -16,8 +16,6 @@ package struct LeftOut: Sendable {
     package let through: String
   }
 
-  /// The file in the data directory with a line of JSON for each operation.
-  package static let fileName = BackupLayout.leftOutName
   private static let firstIDCountMax = 20
 
   /// The number of operations, without repetitions of an id.

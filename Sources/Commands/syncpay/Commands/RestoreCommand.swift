@@ -232,7 +232,7 @@ struct RestoreCommand: OperatorCommand {
 
   private func show(_ restored: RestoredDirectory) {
     let signers = restored.log.confirmed.last?.signers.joined(separator: ", ") ?? "–"
-    let file = "\(restored.path)/\(LeftOut.fileName)"
+    let file = "\(restored.path)/\(BackupLayout.leftOutName)"
     let last: Int64 = restored.lastTime
     let lastText: String = TimeText.text(nanoseconds: last, decimals: format == .json ? 9 : 0)
     let age: Int64 = Int64(time(nil)) - last / 1_000_000_000

@@ -170,7 +170,7 @@ extension World {
   }
 
   /// Sends a new payment once, and lets some time pass. Returns the number of its call.
-  @discardableResult func pay(at host: SimulatedHost) -> Int {
+  @discardableResult private func pay(at host: SimulatedHost) -> Int {
     let payment: Int = workload.begin(client: 0, isPlain: true, isExtra: true)
     send([payment], to: host.position)
     workload.finish(payment)
