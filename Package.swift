@@ -91,6 +91,7 @@ let core: [Target] = [
       "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
       "Ledger", deque,
     ]),
+  library("Receipts", ["Bytes", "PlainText", "Evidence", "LedgerRecords"]),
   library("Trust", ["Bytes", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
   library("OldPayments", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
   library(
@@ -118,7 +119,7 @@ let audit: [Target] = [
     "Audit",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "Trust", "OldPayments", "FormatOne", "Books", "Reports",
+      "Receipts", "Trust", "OldPayments", "FormatOne", "Books", "Reports",
     ]),
   library(
     "ClockAudit",
@@ -166,12 +167,12 @@ let client: [Target] = [
     "SyncpayKit",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "HostFiles", "Audit",
+      "Receipts", "HostFiles", "Audit",
     ]),
   library(
     "SyncpayClient",
     [
-      "Bytes", "HybridTime", "PlainText", "LedgerRecords", "SyncpayKit", httpClient, nioCore,
+      "Bytes", "HybridTime", "PlainText", "LedgerRecords", "Receipts", httpClient, nioCore,
       nioPosix, nioHTTP1, nioSSL,
     ]),
 ]
@@ -223,8 +224,8 @@ let commands: [Target] = [
   command(
     "syncpay-audit",
     [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Trust",
-      "HostFiles", "SQLite", "Books", "Reports", "Audit", "ClockAudit", "NodeRuntime",
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Receipts",
+      "Trust", "HostFiles", "SQLite", "Books", "Reports", "Audit", "ClockAudit", "NodeRuntime",
       "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", "Backups", arguments,
     ]),
 ]
@@ -295,8 +296,8 @@ let testTargets: [Target] = [
     "AuditTests",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "OldPayments", "FormatOne", "HostFiles", "Books", "Reports", "Audit", "ClockAudit", "Backups",
-      "LedgerModel",
+      "Receipts", "Trust", "OldPayments", "FormatOne", "HostFiles", "Books", "Reports", "Audit",
+      "ClockAudit", "Backups", "LedgerModel",
     ]),
   tests(
     "SimulationTests",

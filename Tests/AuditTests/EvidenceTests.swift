@@ -4,9 +4,11 @@ import Audit
 import Bytes
 import Evidence
 import HostFiles
+import Receipts
 import Reports
 import SegmentLog
 import Testing
+import Trust
 
 @Suite struct EvidenceTests {
   @Test func `every event of a log has a proof under every checkpoint after it`() throws {
@@ -33,7 +35,7 @@ import Testing
   @Test func `a receipt contains the payment and its signers`() throws {
     let signed = try SignedCluster()
     let text = try signed.receipt(700, at: 40).description
-    let report = try ReceiptReport(text, under: signed.policy)
+    let report = try ProvenEvent(text, under: signed.policy)
     guard case .payment(let payment) = report.event else {
       Issue.record("\(report.event)")
       return
@@ -46,7 +48,7 @@ import Testing
   @Test func `a receipt in CSV is one record with the facts`() throws {
     let signed = try SignedCluster(batches: 10, events: 5)
     let report = try ReceiptReport(
-      try signed.receipt(23, at: 10).description, under: signed.policy)
+      try signed.receipt(23, at: 10).description, under: MemberTrust(signed.policy))
     let transcript = Transcript()
     try report.write(.csv, to: transcript.writer)
     let lines = transcript.text.split(separator: "\r\n")
@@ -58,13 +60,13 @@ import Testing
   @Test func `no changed byte makes a receipt prove something else`() throws {
     let signed = try SignedCluster(batches: 10, events: 5)
     let text = try signed.receipt(23, at: 10, by: [1, 2]).description
-    let whole = try ReceiptReport(text, under: signed.policy)
+    let whole = try ProvenEvent(text, under: signed.policy)
     for place in text.utf8.indices {
       for bit in [UInt8(1), 0x20] {
         var bytes = Array(text.utf8)
         bytes[text.utf8.distance(from: text.utf8.startIndex, to: place)] ^= bit
         let changed = String(decoding: bytes, as: UTF8.self)
-        guard let report = try? ReceiptReport(changed, under: signed.policy) else { continue }
+        guard let report = try? ProvenEvent(changed, under: signed.policy) else { continue }
         // The change may destroy a signature that is not needed. What is proven stays the same.
         #expect(report.event == whole.event && report.sequence == whole.sequence, "\(changed)")
         #expect(report.checkpoint == whole.checkpoint, "\(changed)")
@@ -81,7 +83,7 @@ import Testing
     let mixed = ProofFile(
       extra: receipt.extra, index: receipt.index, path: other.path, checkpoint: receipt.checkpoint)
     let error = #expect(throws: EvidenceError.self) {
-      try ReceiptReport(mixed.description, under: signed.policy)
+      try ProvenEvent(mixed.description, under: signed.policy)
     }
     let sentence = error.map { AuditError.evidence("receipt.txt", $0).description } ?? ""
     #expect(sentence.hasPrefix("receipt.txt: this receipt does not prove it: "), "\(sentence)")
@@ -90,14 +92,14 @@ import Testing
   @Test func `a receipt with too few trusted signatures proves nothing`() throws {
     let signed = try SignedCluster(batches: 10, events: 5)
     #expect(throws: EvidenceError.tooFewSignatures) {
-      try ReceiptReport(try signed.receipt(3, at: 10, by: [2]).description, under: signed.policy)
+      try ProvenEvent(try signed.receipt(3, at: 10, by: [2]).description, under: signed.policy)
     }
     let others = TrustPolicy(
       logs: [try NodeTestKeys(9).log.key], witnesses: [("node9", try NodeTestKeys(9).witness.key)],
       threshold: 1)
     #expect(throws: EvidenceError.untrustedLog(origin: LogCheckpoint.origin(of: SignedCluster.id)))
     {
-      try ReceiptReport(try signed.receipt(3, at: 10).description, under: others)
+      try ProvenEvent(try signed.receipt(3, at: 10).description, under: others)
     }
   }
 

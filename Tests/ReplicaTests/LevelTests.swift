@@ -1,4 +1,5 @@
 // swift-format-ignore-file: NeverForceUnwrap, NeverUseForceTry
+import Evidence
 import LedgerRecords
 import Bytes
 import HybridTime

@@ -32,6 +32,15 @@ import Testing
     #expect(Set(folders) == ["Base", "Core", "Host", "Accounting", "Node", "Commands"])
   }
 
+  @Test func `the client links neither the ledger nor a C library that must be installed`() {
+    let own = manifest.reached(from: "SyncpayClient").filter { manifest.dependencies[$0] != nil }
+    #expect(
+      own.filter { !["CHost", "CCacheLine", "CSHA256", "CSipHash"].contains($0) } == [
+        "Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Receipts",
+        "SyncpayClient",
+      ])
+  }
+
   @Test func `every import is declared in Package.swift`() {
     expectNone(files.flatMap { Rules.declared($0, manifest) })
   }

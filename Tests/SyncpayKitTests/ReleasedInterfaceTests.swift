@@ -48,7 +48,8 @@ import Testing
   func `every declaration of the last release is there, or mentioned in Upgrading`(
     module: String, ending: String
   ) throws {
-    let lines = try offered(by: module)
+    // Both libraries export the declarations of `Receipts` as their own.
+    let lines = try offered(by: module).union(offered(by: "Receipts"))
     let files = try FileManager.default.contentsOfDirectory(
       at: repository.appending(path: "data/released"), includingPropertiesForKeys: nil
     ).filter { $0.pathExtension == ending }

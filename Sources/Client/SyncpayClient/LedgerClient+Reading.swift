@@ -1,5 +1,5 @@
 import PlainText
-public import SyncpayKit
+@_exported public import Receipts
 
 /// Times are text: a date in UTC such as `2027-03-01`, or a time as in RFC 3339. In the reads of an
 /// account, no currency means USD, or else the account's only one.

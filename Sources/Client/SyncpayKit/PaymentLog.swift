@@ -4,13 +4,8 @@ import Bytes
 import HostFiles
 import HybridTime
 import Ledger
+@_exported public import Receipts
 import SegmentLog
-
-/// Why a log or a receipt could not be read, as a message for people.
-public struct SyncpayError: Error, CustomStringConvertible, Sendable {
-  /// What is wrong, where, and what to do.
-  public let description: String
-}
 
 /// A payment in a log, with its outcome.
 public struct LoggedPayment: Hashable, Sendable {

@@ -1,5 +1,6 @@
 import CommandKit
 import Backups
+import Evidence
 import TerminalKit
 import Bytes
 import SegmentLog

@@ -1,3 +1,4 @@
+import Receipts
 import TerminalKit
 import ArgumentParser
 import Audit
@@ -44,7 +45,7 @@ struct VerifyReceiptCommand: ParsableCommand {
       try ReceiptReport(
         file, policyPath: trust.policy, successionPaths: trust.succession, in: GivenFiles())
     }
-    if report.isNotApplied { throw ExitCode(AuditStatus.notApplied.rawValue) }
+    if report.proven.isNotApplied { throw ExitCode(AuditStatus.notApplied.rawValue) }
   }
 }
 

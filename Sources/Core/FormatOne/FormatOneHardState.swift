@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 package import SegmentLog
 
 /// The hard state of a node that wrote format 1: version 2 of the file `hardstate`.

@@ -1,6 +1,6 @@
 import LedgerRecords
-import Bytes
-import Evidence
+package import Bytes
+package import Evidence
 import HybridTime
 package import Ledger
 package import SegmentLog

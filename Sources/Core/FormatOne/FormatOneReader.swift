@@ -1,4 +1,6 @@
 package import Bytes
+package import Evidence
+import LedgerRecords
 package import SegmentLog
 
 /// What is wrong with a segment of format 1, and where.

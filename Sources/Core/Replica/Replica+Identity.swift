@@ -1,3 +1,4 @@
+import Evidence
 package import LedgerRecords
 package import Bytes
 import Raft

@@ -2,7 +2,7 @@ package import LedgerRecords
 package import Bytes
 package import Ledger
 package import Raft
-package import SegmentLog
+import SegmentLog
 
 /// Settings of one replica, fixed at its start. They include all its limits.
 package struct ReplicaConfiguration: Sendable {

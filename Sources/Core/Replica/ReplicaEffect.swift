@@ -1,7 +1,8 @@
+package import Evidence
 package import LedgerRecords
 package import Bytes
 package import Raft
-package import SegmentLog
+import SegmentLog
 
 /// An event for the node's log file.
 package enum ReplicaNote: Hashable, Sendable {

@@ -1,7 +1,7 @@
 package import Bytes
 package import Evidence
 package import LedgerRecords
-package import SegmentLog
+import SegmentLog
 
 /// The signatures that count for a cluster's log over time: a trust policy, and the later voters to
 /// which signed changes of members lead from it.
@@ -108,27 +108,9 @@ package struct MemberTrust: Sendable {
     let log = try? LogCheckpoint(note)
     if let log, isSuperseded(log) { throw .superseded }
     guard let log, let members = log.members else { return try policy.verify(note) }
-    let first: EvidenceError
     do throws(EvidenceError) { return try authority(over: log).verify(note) } catch {
-      first = error
+      throw reached[members] == nil ? policy.cause(of: error, in: note, known: witnesses) : error
     }
-    guard reached[members] == nil, members.sequence.rawValue > policy.membersEvent ?? 0 else {
-      throw first
-    }
-    switch first {
-    case .untrustedLog, .tooFewSignatures: break
-    case .malformedNote, .malformedCheckpoint, .malformedProof, .malformedKey, .malformedPolicy,
-      .falseSignature, .otherLog, .notConsistent, .unreadable, .malformedSuccession, .outOfDate,
-      .superseded, .notIncluded, .outcomeUnproven, .newerVersion, .unverifiableWitness:
-      throw first
-    }
-    let prefix = LogCheckpoint.origin(of: log.cluster) + "/node"
-    let known = witnesses.map(\.key)
-    let hasStranger = note.signatures.contains { signature in
-      signature.name.hasPrefix(prefix)
-        && !known.contains { $0.name == signature.name && $0.id == signature.keyID }
-    }
-    throw hasStranger ? .outOfDate : first
   }
 }
 

@@ -1,5 +1,5 @@
 package import Bytes
-import Evidence
+package import Evidence
 package import SegmentLog
 
 /// Why a node's saved state cannot be used, as a clause.

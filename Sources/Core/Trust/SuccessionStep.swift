@@ -2,7 +2,7 @@ import Ledger
 package import LedgerRecords
 package import Bytes
 package import Evidence
-package import SegmentLog
+import SegmentLog
 
 /// Proof of a change of members: the event's record, and a checkpoint that names the event and has
 /// the signatures of the previous voters.

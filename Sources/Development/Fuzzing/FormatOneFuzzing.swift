@@ -1,6 +1,8 @@
 import Bytes
+import Evidence
 import FormatOne
 import Ledger
+import LedgerRecords
 import SegmentLog
 
 /// Fuzzes the reader of format 1. Each input is read as a segment, as a hard state, and as the

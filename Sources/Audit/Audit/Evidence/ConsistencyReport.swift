@@ -1,5 +1,5 @@
 import Bytes
-import Evidence
+package import Evidence
 package import PlainText
 package import Reports
 package import SegmentLog

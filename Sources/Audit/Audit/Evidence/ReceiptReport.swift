@@ -1,27 +1,17 @@
-package import LedgerRecords
-package import Bytes
+import LedgerRecords
+import Bytes
 package import Evidence
-import FormatOne
 import HybridTime
 package import PlainText
-package import Ledger
+package import Receipts
 package import Reports
 package import SegmentLog
 package import Trust
 
 /// What a receipt proves.
 package struct ReceiptReport: Sendable {
-  /// The event's sequence number in the log.
-  package let sequence: EventSequence
-  /// The event.
-  package let event: LogEvent
-  /// What the ledger did with it; nil if no client sent it, or if the checkpoint covers no
-  /// outcomes.
-  package let outcome: OutcomeStatement?
-  /// The checkpoint that the trusted keys have signed.
-  package let checkpoint: LogCheckpoint
-  /// The signers' names in the policy, and the time of each signature in seconds since 1970.
-  package let witnesses: [(name: String, unixSeconds: UInt64)]
+  /// The event and its outcome.
+  package let proven: ProvenEvent
   /// One sentence for each witness that has cosigned the event before the time of its stamp.
   package let warnings: [String]
   /// The files that were used for the check; nil if no files were given.
@@ -40,26 +30,14 @@ package struct ReceiptReport: Sendable {
       throw .evidence(path, error)
     }
     provenance = try Provenance(files: [path, policyPath] + successionPaths, in: files)
-    provenance?.isSandbox = checkpoint.cluster.isSandbox
-  }
-
-  /// Verifies the text of a receipt under a trust policy alone.
-  package init(_ text: String, under policy: TrustPolicy) throws(EvidenceError) {
-    try self.init(text, under: MemberTrust(policy))
+    provenance?.isSandbox = proven.checkpoint.cluster.isSandbox
   }
 
   /// Verifies the text of a receipt under a policy and signed membership changes.
   package init(_ text: String, under trust: MemberTrust) throws(EvidenceError) {
     let proof = try ProofFile(parsing: text)
-    let leaf = proof.extra
-    let trusted = try trust.verify(proof.checkpoint)
-    try proof.requireIncluded(leaf: leaf.span.bytes, under: trusted)
-    checkpoint = try LogCheckpoint(trusted.checkpoint)
-    witnesses = trusted.witnesses.map { ($0.name, $0.time) }
-    sequence = EventSequence(proof.index + 1)
-    event = try Self.event(in: leaf)
-    outcome = try Self.outcome(of: event, proof, trusted.checkpoint)
-    warnings = Self.warnings(about: event.stamp, proof.checkpoint, trust)
+    proven = try ProvenEvent(proof, under: try trust.verify(proof.checkpoint))
+    warnings = Self.warnings(about: proven.event.stamp, proof.checkpoint, trust)
   }
 
   private static func warnings(about stamp: Stamp, _ note: SignedNote, _ trust: MemberTrust)
@@ -76,47 +54,10 @@ package struct ReceiptReport: Sendable {
     }
   }
 
-  /// The outcome of an event that is proven to be in the log.
-  private static func outcome(
-    of event: LogEvent, _ proof: ProofFile, _ checkpoint: Checkpoint
-  ) throws(EvidenceError) -> OutcomeStatement? {
-    guard let head = try OutcomeTreeHead(among: checkpoint.extensions), event.operation != nil
-    else { return nil }
-    guard let outcome = proof.outcome else { throw .outcomeUnproven }
-    let record = proof.extra
-    try outcome.verify(sequence: proof.index + 1, record: record.span.bytes, under: head)
-    guard outcome.statement.isEmpty else {
-      do { return try OutcomeStatement(decoding: outcome.statement) } catch {
-        throw .newerVersion("its outcome is unknown")
-      }
-    }
-    guard event.content is Payment, let draft = event.operation?.payment() else {
-      throw .outcomeUnproven
-    }
-    let step = OutcomeStatement.Step(
-      sender: AccountKey(name: draft.sender, currency: draft.currency),
-      receiver: AccountKey(name: draft.receiver, currency: draft.currency),
-      minorUnits: draft.amountMinorUnits)
-    return OutcomeStatement(Rejection(.applied), steps: [step])
-  }
-
-  /// Whether the receipt proves that its request changed nothing.
-  package var isNotApplied: Bool { outcome.map { $0.decision.code != .applied } ?? false }
-
-  /// Decodes a proven record. No bytes are one whole record in both formats, so the length field
-  /// shows which one the receipt has.
-  private static func event(in leaf: [UInt8]) throws(EvidenceError) -> LogEvent {
-    let isPresent = EventLeaf.range(at: 0, in: leaf.span.bytes) == 0..<leaf.count
-    let bytes = isPresent ? leaf : FormatOneRecords.converted(leaf) ?? []
-    let span = bytes.span.bytes
-    var cursor = RecordCursor(span)
-    guard let record = try? cursor.next(in: span), record.bytes == 0..<bytes.count,
-      record.kind?.type.writer != .journal
-    else { throw .malformedProof }
-    do { return try LogEvent(record, in: span) } catch {
-      throw error.newerReason.map { .newerVersion($0) } ?? .malformedProof
-    }
-  }
+  private var event: LogEvent { proven.event }
+  private var outcome: OutcomeStatement? { proven.outcome }
+  private var sequence: EventSequence { proven.sequence }
+  private var checkpoint: LogCheckpoint { proven.checkpoint }
 
   private var lines: [String] {
     let (content, stamp) = (event.content, event.stamp)
@@ -138,7 +79,7 @@ package struct ReceiptReport: Sendable {
       "It is event \(sequence.rawValue) of the "
         + "\(ReportText.grouped(checkpoint.lastSequence.rawValue)) up to batch "
         + "\(checkpoint.index.rawValue) of \(checkpoint.checkpoint.origin).")
-    for witness in witnesses {
+    for witness in proven.witnesses {
       lines.append(
         "signed by \(witness.name) at "
           + TimeText.text(
@@ -159,24 +100,9 @@ extension ReceiptReport: Report {
       ReportSection(role: .summary, sentences: lines), ReportSection(role: .facts, table: facts),
       provenance?.section,
       ReportSection(
-        role: .verdict(isNotApplied ? .wrong : warnings.isEmpty ? .good : .unknown),
-        sentences: warnings + [verdict]),
+        role: .verdict(proven.isNotApplied ? .wrong : warnings.isEmpty ? .good : .unknown),
+        sentences: warnings + [proven.verdict]),
     ].compactMap(\.self)
-  }
-
-  /// What is proven, as a sentence.
-  package var verdict: String {
-    guard event.operation != nil else { return "Proven: this event is in the signed log." }
-    guard let decision = outcome?.decision else {
-      return "Proven: this request is in the signed log. Not proven: that the ledger applied it."
-    }
-    return switch decision.code {
-    case .applied: "Proven: the ledger applied this request."
-    case .duplicate: "Proven: this request repeated an earlier one, and changed nothing."
-    default:
-      "Proven: the ledger rejected this request (\(decision.code.name)"
-        + (decision.member.map { ", member \($0)" } ?? "") + "). It changed nothing."
-    }
   }
 
   /// The proven facts as one row.
@@ -207,7 +133,7 @@ extension ReceiptReport: Report {
       ("index", .number(checkpoint.index.rawValue)),
       ("size", .number(checkpoint.lastSequence.rawValue)),
       ("root", .text(checkpoint.root.bytes.base64)),
-      ("witnesses", .text(witnesses.map(\.name).joined(separator: " "))),
+      ("witnesses", .text(proven.witnesses.map(\.name).joined(separator: " "))),
       ("outcome", .text(outcome?.decision.code.name ?? "")),
     ]
     return ReportTable(cells.map { ($0.0, .left) }, [cells.map(\.1)])
@@ -221,7 +147,7 @@ extension ReceiptReport: Report {
           "origin": checkpoint.checkpoint.origin, "index": checkpoint.index,
           "size": checkpoint.lastSequence, "root": checkpoint.root.bytes.base64,
         ] as JSONMembers,
-        "witnesses": witnesses.map { witness -> JSONMembers in
+        "witnesses": proven.witnesses.map { witness -> JSONMembers in
           ["name": witness.name, "time": witness.unixSeconds]
         },
       ] + (warnings.isEmpty ? [:] : ["warnings": warnings])

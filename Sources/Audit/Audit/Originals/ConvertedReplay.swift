@@ -1,5 +1,5 @@
 package import Bytes
-import Evidence
+package import Evidence
 import FormatOne
 import Ledger
 import OldPayments

@@ -1,4 +1,5 @@
 package import Bytes
+package import Evidence
 import FormatOne
 import PlainText
 package import SegmentLog

@@ -1,7 +1,7 @@
 import LedgerRecords
 import Bytes
-import Evidence
-package import SegmentLog
+package import Evidence
+import SegmentLog
 
 /// What a log is compared with.
 struct LogExpectation {

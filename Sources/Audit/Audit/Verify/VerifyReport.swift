@@ -1,4 +1,5 @@
 package import Bytes
+import Evidence
 package import Ledger
 import PlainText
 package import SegmentLog

@@ -1,7 +1,7 @@
-import Bytes
+package import Bytes
 import Evidence
 import PlainText
-package import SegmentLog
+import SegmentLog
 
 /// The verdict of a verification, worst first. A verdict never claims more than was checked.
 package enum VerifyVerdict: String, Sendable, CaseIterable {

@@ -1,4 +1,5 @@
 import CommandKit
+import Evidence
 import TerminalKit
 import Audit
 package import Buckets

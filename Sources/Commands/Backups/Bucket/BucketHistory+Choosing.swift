@@ -1,5 +1,6 @@
 import Buckets
 import Bytes
+import Evidence
 import HybridTime
 package import LedgerRecords
 import SegmentLog

@@ -1,5 +1,6 @@
 package import Buckets
 import Bytes
+import Evidence
 import HostFiles
 import SegmentLog
 

@@ -1,7 +1,7 @@
 package import Buckets
 package import Bytes
 package import Evidence
-package import SegmentLog
+import SegmentLog
 
 /// One history of a cluster's log in a bucket, as far as one of its manifests reaches.
 ///

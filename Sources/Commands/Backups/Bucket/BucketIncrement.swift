@@ -1,5 +1,6 @@
 import CommandKit
 import Buckets
+import Evidence
 import TerminalKit
 import Audit
 import Bytes

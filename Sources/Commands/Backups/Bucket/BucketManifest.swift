@@ -2,7 +2,7 @@ import SyncpayClient
 import Bytes
 package import Evidence
 import HybridTime
-package import SegmentLog
+import SegmentLog
 
 /// Says which objects form a log up to a signed checkpoint. It is written after them.
 package struct BucketManifest: Equatable, Sendable {

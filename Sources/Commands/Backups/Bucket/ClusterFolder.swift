@@ -1,6 +1,7 @@
 package import Buckets
 package import Audit
-import Bytes
+package import Bytes
+import Evidence
 package import SegmentLog
 
 /// The objects of one cluster in a bucket. Each is checked against its key.

@@ -1,6 +1,6 @@
 package import Audit
 package import Bytes
-import Evidence
+package import Evidence
 package import SegmentLog
 
 /// A complete backup that a new one continues.

@@ -1,3 +1,4 @@
+import Evidence
 package import TerminalKit
 import Audit
 import Bytes

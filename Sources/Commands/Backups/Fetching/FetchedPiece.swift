@@ -1,3 +1,4 @@
+import Evidence
 import TerminalKit
 import Bytes
 import HostFiles

@@ -2,9 +2,9 @@ import CommandKit
 import TerminalKit
 import Audit
 import Bytes
-import Evidence
+package import Evidence
 import HostFiles
-package import SegmentLog
+import SegmentLog
 import Trust
 
 /// The content of a backup.

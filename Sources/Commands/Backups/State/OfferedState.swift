@@ -1,3 +1,4 @@
+import Evidence
 package import TerminalKit
 import SyncpayClient
 import Buckets

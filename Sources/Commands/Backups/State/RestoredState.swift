@@ -1,3 +1,4 @@
+package import Evidence
 import SyncpayClient
 import CommandKit
 import TerminalKit
@@ -7,7 +8,7 @@ import Bytes
 import HostFiles
 package import LedgerRecords
 import NodeRuntime
-package import SegmentLog
+import SegmentLog
 package import Trust
 
 /// Where `restore --with-state` finds a state.

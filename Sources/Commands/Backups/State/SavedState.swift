@@ -1,5 +1,6 @@
+package import Evidence
 package import LedgerRecords
-package import SegmentLog
+import SegmentLog
 package import Trust
 
 /// A node's state in a backup, with which a restore replays only the end of the log.

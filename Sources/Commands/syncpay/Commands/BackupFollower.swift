@@ -1,4 +1,5 @@
 import Backups
+import Evidence
 import TerminalKit
 import SyncpayClient
 import Bytes

@@ -1,3 +1,4 @@
+import Evidence
 import TerminalKit
 import SyncpayClient
 import Bytes

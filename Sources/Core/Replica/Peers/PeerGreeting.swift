@@ -1,7 +1,7 @@
 import LedgerRecords
 package import Bytes
 import Raft
-package import SegmentLog
+import SegmentLog
 
 /// What a peer has proved about itself, apart from its node number.
 package struct PeerIdentity: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 
 /// Writes one segment into a new file, outside of a store: first its batches, later its footer.
 package struct SegmentWriter<FS: LogFileSystem> {

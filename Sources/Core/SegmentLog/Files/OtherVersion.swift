@@ -32,9 +32,7 @@ package enum OtherVersion: Error, Hashable, Sendable {
     case .upgradeUnfinished(let directory):
       "the conversion of \(directory) has not finished: run"
         + " `syncpay upgrade \(Self.shellWord(directory))` again"
-    case .newer(let place, let reason):
-      "\(place) was written by a newer version of syncpay (\(reason)): use that version or a later"
-        + " one"
+    case .newer(let place, let reason): Release.newerSentence(about: place, reason: reason)
     }
   }
 

@@ -1,4 +1,5 @@
 package import Bytes
+package import Evidence
 
 /// File names that contain a log index: twenty digits, so that names sort as numbers, and a suffix.
 package enum NumberedFileName {
@@ -18,4 +19,14 @@ package enum NumberedFileName {
     else { return nil }
     return LogIndex(index)
   }
+}
+
+extension LogCheckpoint {
+  /// The name of a signed checkpoint's file: the batch index in twenty digits, and ``fileSuffix``.
+  package static func fileName(at index: LogIndex) -> String {
+    NumberedFileName.text(index, suffix: fileSuffix)
+  }
+
+  /// The suffix of signed checkpoint files.
+  package static let fileSuffix = ".checkpoint"
 }

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 package import Evidence
 
 /// What recovery passes to the store.

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 
 /// The result of reading a hard-state file without opening it for writing.
 package enum HardStateReadResult: Hashable, Sendable {

@@ -1,3 +1,4 @@
+import Evidence
 import LedgerRecords
 import Bytes
 import Replica

@@ -1,3 +1,4 @@
+package import Evidence
 package import LedgerRecords
 package import Bytes
 package import ClockSync
@@ -5,7 +6,7 @@ package import HybridTime
 package import NodeRuntime
 package import Raft
 package import Replica
-package import SegmentLog
+import SegmentLog
 
 /// Signed evidence that a node holds.
 package struct EvidenceStatus: Sendable {

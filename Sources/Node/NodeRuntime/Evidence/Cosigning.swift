@@ -3,7 +3,7 @@ package import Bytes
 package import Evidence
 import Raft
 import Replica
-package import SegmentLog
+import SegmentLog
 import Trust
 
 /// A checkpoint that a majority has signed.

@@ -1,7 +1,7 @@
 package import Bytes
 package import Evidence
 import Raft
-package import SegmentLog
+import SegmentLog
 
 /// A node's private key with the two names under which it signs checkpoints.
 package struct NodeSigner: Sendable {

@@ -2,7 +2,7 @@ package import Bytes
 import Evidence
 import Raft
 package import Replica
-package import SegmentLog
+import SegmentLog
 
 /// This node's identity toward its peers.
 package struct PeerCredentials: Sendable {

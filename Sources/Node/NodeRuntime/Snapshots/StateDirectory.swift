@@ -1,3 +1,4 @@
+package import Evidence
 package import LedgerRecords
 package import Bytes
 package import Ledger

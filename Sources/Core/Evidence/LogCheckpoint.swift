@@ -1,5 +1,4 @@
 package import Bytes
-package import Evidence
 
 /// Identifies the event that defines the current members: the last members change in a log.
 package struct MembersReference: Hashable, Sendable {
@@ -75,14 +74,6 @@ package struct LogCheckpoint: Hashable, Sendable {
   package static func witnessName(of node: UInt16, in cluster: ClusterID) -> String {
     "\(origin(of: cluster))/node\(node)"
   }
-
-  /// The name of a signed checkpoint's file: the batch index in twenty digits, and ``fileSuffix``.
-  package static func fileName(at index: LogIndex) -> String {
-    NumberedFileName.text(index, suffix: fileSuffix)
-  }
-
-  /// The suffix of signed checkpoint files.
-  package static let fileSuffix = ".checkpoint"
 
   /// Decodes the text of a signed checkpoint. Unknown extension lines after the known ones are kept
   /// unchanged.

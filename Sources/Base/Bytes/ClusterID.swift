@@ -1,5 +1,3 @@
-import Bytes
-
 /// Identifies a cluster: the first 16 bytes of SHA-256 of the cluster's name.
 ///
 /// The id of a sandbox is `sandbox:` and eight random bytes instead. No name is known that has such
@@ -32,9 +30,10 @@ package struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Reads an id at `offset`. Precondition: 16 bytes are available.
-  init(at offset: Int, in bytes: borrowing RawSpan) {
-    low = bytes.littleEndian(at: offset)
-    high = bytes.littleEndian(at: offset + 8)
+  package init(at offset: Int, in bytes: borrowing RawSpan) {
+    low = UInt64(littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
+    high = UInt64(
+      littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: offset + 8, as: UInt64.self))
   }
 
   /// The 16 bytes.

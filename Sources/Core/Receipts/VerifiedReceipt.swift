@@ -1,9 +1,15 @@
-import Ledger
 import LedgerRecords
-import Audit
 import Bytes
 import Evidence
 import PlainText
+
+/// Why a log or a receipt could not be read, as a message for people.
+public struct SyncpayError: Error, CustomStringConvertible, Sendable {
+  /// What is wrong, where, and what to do.
+  public let description: String
+
+  package init(description: String) { self.description = description }
+}
 
 /// An operation proved by a receipt: it is in the log that the trusted nodes have signed, with this
 /// ``outcome``.
@@ -50,9 +56,9 @@ public struct VerifiedReceipt: Sendable {
   public init(receipt: String, policy: String, anyOutcome: Bool) throws(SyncpayError) {
     let receipt = SavedText.lines(Array(receipt.utf8)) ?? receipt
     let policy = SavedText.lines(Array(policy.utf8)) ?? policy
-    let report: ReceiptReport
+    let report: ProvenEvent
     do throws(EvidenceError) {
-      report = try ReceiptReport(receipt, under: try TrustPolicy(parsing: policy))
+      report = try ProvenEvent(receipt, under: try TrustPolicy(parsing: policy))
     } catch {
       throw SyncpayError(description: error.sentence)
     }

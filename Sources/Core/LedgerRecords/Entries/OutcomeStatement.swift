@@ -1,7 +1,6 @@
-package import LedgerRecords
 package import Bytes
 
-/// What the ledger did with a client's record, as a receipt proves it (<doc:OutcomeTree>).
+/// What the ledger did with a client's record, as a receipt proves it.
 package struct OutcomeStatement: Hashable, Sendable {
   /// What an applied operation did to two accounts.
   package struct Step: Hashable, Sendable {
@@ -124,16 +123,19 @@ package struct OutcomeStatement: Hashable, Sendable {
 }
 
 extension Entry {
-  fileprivate var provenUnits: Int128 { type == .adjustHold ? statedUnits : minorUnits }
+  /// The amount that the entry's step has in an ``OutcomeStatement``.
+  package var provenUnits: Int128 { type == .adjustHold ? statedUnits : minorUnits }
 }
 
 extension ByteWriter {
   /// The bit of a step's first byte that marks its wide form.
   fileprivate static let wideStep: UInt8 = 0x80
 
-  fileprivate mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
+  /// Appends the beginning of an ``OutcomeStatement``.
+  package mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
 
-  fileprivate mutating func step(
+  /// Appends one step of an ``OutcomeStatement``.
+  package mutating func step(
     _ type: StepType, _ member: Int?, _ moved: Int128, _ heldChange: Int128, _ currency: Currency,
     _ sender: UnsafeBufferPointer<UInt8>, _ receiver: UnsafeBufferPointer<UInt8>
   ) {
@@ -158,28 +160,5 @@ extension ByteWriter {
       output.integer(UInt16(receiver.count))
       output.append(UnsafeRawBufferPointer(receiver))
     }
-  }
-}
-
-extension LedgerState {
-  /// Adds the leaf of the batch's event at `index`. If it was applied, `overlay` is committed.
-  mutating func addLeaf(
-    _ decision: Rejection, _ overlay: borrowing Overlay, at index: Int,
-    in records: borrowing RawSpan
-  ) {
-    var writer = results.outcomes.takeWriter()
-    writer.decision(decision)
-    if decision.code == .applied {
-      for (slot, entry) in overlay.entries where entry.side == .credit {
-        let sender = entry.step?.sender ?? overlay.number(of: overlay.entries[0].slot)
-        writer.step(
-          entry.type, entry.step?.member, entry.provenUnits, entry.step?.heldChange ?? 0,
-          accounts.currency(sender), accounts.name(sender),
-          accounts.name(overlay.number(of: slot)))
-      }
-    }
-    results.outcomes.add(
-      writer, at: index, in: records, sequence: lastSequence.next.rawValue + UInt64(index),
-      isKept: results.isKept)
   }
 }

@@ -1,4 +1,3 @@
-import LedgerRecords
 import Bytes
 import HybridTime
 
