@@ -93,7 +93,7 @@ let core: [Target] = [
     ]),
   library("Receipts", ["Bytes", "PlainText", "Evidence", "LedgerRecords"]),
   library("Trust", ["Bytes", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
-  library("OldPayments", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
+  library("DerivedFiles", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
   library(
     "FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
 ]
@@ -119,7 +119,7 @@ let audit: [Target] = [
     "Audit",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "Receipts", "Trust", "OldPayments", "FormatOne", "Books", "Reports",
+      "Receipts", "Trust", "DerivedFiles", "FormatOne", "Books", "Reports",
     ]),
   library(
     "ClockAudit",
@@ -136,7 +136,7 @@ let node: [Target] = [
     "NodeRuntime",
     [
       "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
-      "Ledger", "Replica", "Trust", "OldPayments",
+      "Ledger", "Replica", "Trust", "DerivedFiles",
     ]),
   library(
     "SQLiteIndex",
@@ -156,7 +156,7 @@ let node: [Target] = [
     "NodeServer",
     [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "LedgerRecords", "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "Certificates",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "DerivedFiles", "HostFiles", "Certificates",
       "SmallHTTP", "Books", "Telemetry", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1,
       nioSSL, x509, httpClient, lifecycle, logging, configuration,
     ]),
@@ -284,19 +284,19 @@ let testTargets: [Target] = [
     "ReplicaTests",
     [
       "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
-      "Ledger", "Replica", "OldPayments", "HostFiles",
+      "Ledger", "Replica", "DerivedFiles", "HostFiles",
     ]),
   tests(
     "NodeRuntimeTests",
     [
       "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
-      "Ledger", "Replica", "Trust", "OldPayments", "HostFiles", "NodeRuntime",
+      "Ledger", "Replica", "Trust", "DerivedFiles", "HostFiles", "NodeRuntime",
     ]),
   tests(
     "AuditTests",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "Receipts", "Trust", "OldPayments", "FormatOne", "HostFiles", "Books", "Reports", "Audit",
+      "Receipts", "Trust", "DerivedFiles", "FormatOne", "HostFiles", "Books", "Reports", "Audit",
       "ClockAudit", "Backups", "LedgerModel",
     ]),
   tests(

@@ -3,7 +3,7 @@ import Bytes
 import HostFiles
 import Ledger
 import NodeRuntime
-import OldPayments
+import DerivedFiles
 import Raft
 import Replica
 import SegmentLog

@@ -6,7 +6,7 @@ import HostFiles
 import HybridTime
 import Ledger
 import NodeRuntime
-import OldPayments
+import DerivedFiles
 import Raft
 import Replica
 import SegmentLog

@@ -1,6 +1,6 @@
 package import Bytes
 package import Ledger
-import OldPayments
+import DerivedFiles
 package import SegmentLog
 
 /// Receives a batch with its outcomes, and the ledger that lists its entries.

@@ -1,6 +1,6 @@
 package import Bytes
 package import Ledger
-import OldPayments
+import DerivedFiles
 package import SegmentLog
 import Synchronization
 

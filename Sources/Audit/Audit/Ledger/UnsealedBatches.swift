@@ -1,5 +1,5 @@
 import Bytes
-import OldPayments
+import DerivedFiles
 import SegmentLog
 import Synchronization
 

@@ -1,6 +1,6 @@
 import Bytes
 package import Ledger
-import OldPayments
+import DerivedFiles
 package import SegmentLog
 
 /// Replays the committed batches of running nodes while their logs grow.

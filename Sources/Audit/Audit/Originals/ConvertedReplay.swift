@@ -2,7 +2,7 @@ package import Bytes
 package import Evidence
 import FormatOne
 import Ledger
-import OldPayments
+import DerivedFiles
 package import SegmentLog
 import Synchronization
 

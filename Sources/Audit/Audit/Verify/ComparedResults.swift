@@ -1,7 +1,7 @@
 import Bytes
 import Glibc
 import Ledger
-import OldPayments
+import DerivedFiles
 import SegmentLog
 import Synchronization
 

@@ -2,7 +2,7 @@ package import LedgerRecords
 package import Bytes
 import Evidence
 import Ledger
-import OldPayments
+import DerivedFiles
 import PlainText
 package import SegmentLog
 

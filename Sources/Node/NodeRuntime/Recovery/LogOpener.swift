@@ -1,6 +1,6 @@
 import Bytes
 import Ledger
-import OldPayments
+import DerivedFiles
 import Raft
 import Replica
 import SegmentLog

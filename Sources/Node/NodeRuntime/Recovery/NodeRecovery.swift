@@ -2,7 +2,7 @@ package import LedgerRecords
 package import Bytes
 package import HybridTime
 package import Ledger
-package import OldPayments
+package import DerivedFiles
 package import Raft
 package import Replica
 package import SegmentLog

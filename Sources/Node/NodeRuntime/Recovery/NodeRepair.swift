@@ -1,6 +1,6 @@
 package import LedgerRecords
 package import Bytes
-import OldPayments
+import DerivedFiles
 import Raft
 package import Replica
 package import SegmentLog

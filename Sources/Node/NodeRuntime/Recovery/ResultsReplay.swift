@@ -1,6 +1,6 @@
 package import Bytes
 import Ledger
-package import OldPayments
+package import DerivedFiles
 import Raft
 package import Replica
 package import SegmentLog

@@ -2,7 +2,7 @@ package import Evidence
 package import LedgerRecords
 package import Bytes
 package import Ledger
-import OldPayments
+import DerivedFiles
 import Raft
 import Replica
 package import SegmentLog

@@ -8,7 +8,7 @@ import NIOCore
 import NIOPosix
 import NodeAPI
 import NodeRuntime
-import OldPayments
+import DerivedFiles
 import Replica
 import SegmentLog
 import Synchronization

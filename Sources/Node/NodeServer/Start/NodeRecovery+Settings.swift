@@ -4,7 +4,7 @@ import HostFiles
 import Logging
 import NodeAPI
 import NodeRuntime
-import OldPayments
+import DerivedFiles
 import Raft
 import Replica
 import SegmentLog

@@ -3,7 +3,7 @@ import LedgerRecords
 import Bytes
 import HostFiles
 import Ledger
-import OldPayments
+import DerivedFiles
 import SegmentLog
 import Synchronization
 import Testing
@@ -86,7 +86,7 @@ private final class AgingNode {
   }
 }
 
-@Suite struct OldPaymentTests {
+@Suite struct EvictedIDTests {
   @Test func `an old payment is answered and not logged while the ledger stage is busy`() {
     let node = AgingNode()
     #expect(node.isOld(3))

@@ -2,7 +2,7 @@ import LedgerRecords
 import Bytes
 import Glibc
 import HostFiles
-import OldPayments
+import DerivedFiles
 import SegmentLog
 import Testing
 
@@ -10,7 +10,7 @@ import Testing
 @testable import ClockAudit
 @testable import Ledger
 
-@Suite struct OldPaymentTests {
+@Suite struct EvictedIDTests {
   @Test(arguments: [false, true])
   func `a ledger that keeps few payments in memory has the same results`(
     fromSurvey: Bool
