@@ -350,7 +350,6 @@ for (folder, targets) in folders {
 
 let package = Package(
   name: "syncpay",
-  platforms: [.macOS(.v26)],
   products: [
     .library(name: "SyncpayKit", targets: ["SyncpayKit"]),
     .library(name: "SyncpayClient", targets: ["SyncpayClient"]),

@@ -75,7 +75,7 @@ import Testing
     let pools = [NIOThreadPool(numberOfThreads: 1), NIOThreadPool(numberOfThreads: 1)]
     for pool in pools { pool.start() }
     // If batches wait for the index, the test fails after this time instead of hanging.
-    let gate = ThreadSemaphore()
+    let gate = DispatchSemaphore(value: 0)
     let deadline = loop.scheduleTask(in: .minutes(20)) { gate.signal() }
     pools[1].submit { _ in gate.wait() }
     let queue = StorageQueue(

@@ -1,4 +1,5 @@
 import Bytes
+import Dispatch
 import HostFiles
 import SegmentLog
 import Synchronization
@@ -30,7 +31,7 @@ struct PreparedAheadTests {
 
   @Test func `a whole burst is prepared ahead, however large its elements are`() async throws {
     let preparedCount = Atomic(0)
-    let mayRead = ThreadSemaphore()
+    let mayRead = DispatchSemaphore(value: 0)
     let finish = HostThread.inBackground {
       PreparedAhead(in: PosixFileSystem(), burstCount: 16) {
         (preparedCount.add(1, ordering: .relaxed).newValue, 2 << 20)

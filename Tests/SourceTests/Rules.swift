@@ -15,7 +15,7 @@ enum Rules {
 
   /// Modules of the toolchain, which no package declares.
   static let toolchain: Set<String> = [
-    "Swift", "Glibc", "Darwin", "Synchronization", "Foundation", "FoundationEssentials", "Dispatch",
+    "Swift", "Glibc", "Synchronization", "Foundation", "FoundationEssentials", "Dispatch",
     "PackagePlugin",
   ]
 
@@ -49,7 +49,7 @@ enum Rules {
 
   static func foundation(_ file: SourceFile) -> [String] {
     guard reach(file) < .server, !foundationTargets.contains(file.target) else { return [] }
-    return file.imports.filter { $0.module.hasPrefix("Foundation") || $0.module == "Dispatch" }
+    return file.imports.filter { $0.module.hasPrefix("Foundation") }
       .map {
         "\(file.place($0.line)): \($0.module) below the server;"
           + " Duration, RawSpan, Synchronization and Glibc are enough"

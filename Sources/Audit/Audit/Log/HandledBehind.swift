@@ -1,4 +1,5 @@
 import Bytes
+import Dispatch
 package import SegmentLog
 import Synchronization
 
@@ -12,7 +13,7 @@ package final class HandledBehind<Item: Sendable> {
 
     let items = Mutex(Items())
     /// Signalled after each item.
-    let news = ThreadSemaphore()
+    let news = DispatchSemaphore(value: 0)
     private let handle: @Sendable (Item) -> Void
 
     init(_ handle: @escaping @Sendable (Item) -> Void) { self.handle = handle }

@@ -1,3 +1,4 @@
+import Dispatch
 import LedgerRecords
 import Bytes
 import Evidence
@@ -31,7 +32,7 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
   /// The join and the results so far, which start with the last segment.
   private let joined: Mutex<(join: ClaimsJoin, proven: ProvenReplay)>
   /// For each segment, signalled when the one after it has left the join.
-  private let turns: [ThreadSemaphore]
+  private let turns: [DispatchSemaphore]
   private let hasGivenUp = Atomic(false)
 
   /// Prepares the replay, or returns nil unless there are several threads and segments, and all but
@@ -58,7 +59,7 @@ final class SpreadReplay<Files: LogFileSystem>: Sendable {
     self.marking = marking
     novelties = NoveltyBuckets(TemporaryFiles(files), seed: files.hashSeed)
     joined = Mutex((ClaimsJoin(firsts: firsts), ProvenReplay()))
-    turns = ids.map { _ in ThreadSemaphore() }
+    turns = ids.map { _ in DispatchSemaphore(value: 0) }
   }
 
   /// Runs the replay, at most once. Returns nil if a segment has a fault or a claim could not be

@@ -1,3 +1,4 @@
+import Dispatch
 import LedgerRecords
 import Bytes
 import CCacheLine
@@ -141,7 +142,7 @@ final class IDFilter: @unchecked Sendable {
       return filter
     }
     let failure = Mutex<DerivedFileProblem?>(nil)
-    let end = ThreadSemaphore()
+    let end = DispatchSemaphore(value: 0)
     helper.beside {
       do throws(DerivedFileProblem) {
         try filter.insert(files) { middle(of: $0).upperBound..<$0.pageCount }

@@ -1,3 +1,4 @@
+import Dispatch
 import LedgerRecords
 import Bytes
 import Synchronization
@@ -347,7 +348,7 @@ private struct WrittenIDs: Sendable {
 private final class IDFileTask<Output: Sendable>: Sendable {
   private let result = Mutex<Result<Output, DerivedFileProblem>?>(nil)
   /// Signalled once, when there is a result.
-  let end = ThreadSemaphore()
+  let end = DispatchSemaphore(value: 0)
 
   /// Starts the task, which writes the file for `events`.
   init(

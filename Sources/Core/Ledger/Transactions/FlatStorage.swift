@@ -1,11 +1,7 @@
 import Bytes
 import CCacheLine
 
-#if canImport(Glibc)
-  import Glibc
-#else
-  import Darwin
-#endif
+import Glibc
 
 /// A growable buffer of plain values with a single owner.
 ///

@@ -1,4 +1,5 @@
 import Bytes
+import Dispatch
 import Synchronization
 
 /// Prepares the elements of a log in groups, some of them ahead of the caller.
@@ -25,7 +26,7 @@ package final class PreparedAhead<Files: LogFileSystem, Element: Sendable>: @unc
   private let prepare: () -> (element: Element, byteCount: Int)?
   private let ready = Mutex(Ready())
   /// Signalled after each group.
-  private let news = ThreadSemaphore()
+  private let news = DispatchSemaphore(value: 0)
 
   /// `prepare` returns the next element with the bytes of its records, or nil after the last one.
   /// It runs on another thread if the file system has one, and must not use anything that the

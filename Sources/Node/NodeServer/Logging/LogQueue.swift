@@ -1,4 +1,5 @@
 import Bytes
+import Dispatch
 import Glibc
 import HostFiles
 import Synchronization
@@ -29,7 +30,7 @@ package final class LogQueue: Sendable {
   /// A file has no reader to wait for. Callers wait briefly for it, so that a crash loses no line.
   private let isFile: Bool
   private let state = Mutex(State())
-  private let work = ThreadSemaphore()
+  private let work = DispatchSemaphore(value: 0)
 
   package init(_ descriptor: Int32, byteCountMax: Int = 1 << 20) {
     self.descriptor = descriptor
