@@ -27,8 +27,6 @@ let lifecycle = Target.Dependency.product(
   name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let unixSignals = Target.Dependency.product(
   name: "UnixSignals", package: "swift-service-lifecycle")
-let configuration = Target.Dependency.product(
-  name: "Configuration", package: "swift-configuration")
 let httpClient = Target.Dependency.product(
   name: "AsyncHTTPClient", package: "async-http-client")
 let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
@@ -158,7 +156,7 @@ let node: [Target] = [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "LedgerRecords", "Ledger", "Replica", "Trust", "DerivedFiles", "HostFiles", "Certificates",
       "SmallHTTP", "Books", "Telemetry", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1,
-      nioSSL, x509, httpClient, lifecycle, logging, configuration,
+      nioSSL, x509, httpClient, lifecycle, logging,
     ]),
 ]
 
@@ -370,8 +368,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-system", from: "1.8.1"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-    // Its trait JSON needs all of Foundation, whose Unicode tables add 39 MB to a program.
-    .package(url: "https://github.com/apple/swift-configuration", from: "1.4.0", traits: []),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
     .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2"),

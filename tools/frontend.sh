@@ -42,7 +42,7 @@ is_optimized() {
   # All but the tests, the libraries that read options or start processes, and those that are linked
   # but hardly called. No payment passes through their compiled code.
   case $module in
-    *Tests | ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | SystemPackage | \
+    *Tests | ArgumentParser | ArgumentParserToolInfo | Subprocess | SystemPackage | \
       ServiceLifecycle | NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
       Algorithms | AsyncAlgorithms | OrderedCollections | CryptoExtras) return 1 ;;
   esac

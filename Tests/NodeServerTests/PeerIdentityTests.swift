@@ -31,7 +31,7 @@ import Trust
     let member = try await SilentPeer(three, directoryID: 44, cluster: cluster)
     func start(_ number: Int, third port: Int, _ flags: [String]) async throws -> NodeAssembly {
       let addresses = "1=127.0.0.1:\(ports[0]),2=127.0.0.1:\(ports[1]),3=127.0.0.1:\(port)"
-      var settings = try await SettingsLoader(
+      var settings = try SettingsLoader(
         file: nil, environment: [:],
         flags: [
           "node.id=\(number)", "cluster.members=\(addresses)",

@@ -9,7 +9,7 @@ import Testing
     let flags = ["node.id=1", "cluster.members=1=127.0.0.1:6001", "admin.socket=/s"]
     let environment = ["SYNCPAY_HTTP_AUTHENTICATION": value, "SYNCPAY_HTTP_PORT": value]
     #expect(SettingsEnvironment(environment).settings.isEmpty)
-    let loaded = try await SettingsLoader(
+    let loaded = try SettingsLoader(
       file: nil,
       environment: ["SYNCPAY_HTTP_AUTHENTICATION": "required", "SYNCPAY_HTTP_PORT": value],
       flags: flags + ["http.authentication="]

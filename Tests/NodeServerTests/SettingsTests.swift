@@ -21,7 +21,7 @@ import Testing
       _ = FileManager.default.createFile(atPath: path ?? "", contents: Data(file.utf8))
     }
     defer { if let path { try? FileManager.default.removeItem(atPath: path) } }
-    return try await SettingsLoader(file: path, environment: environment, flags: flags).load()
+    return try SettingsLoader(file: path, environment: environment, flags: flags).load()
   }
 
   @Test func `flags override the environment, the environment the file`() async throws {

@@ -21,7 +21,7 @@ import Testing
   func `a node stops while a snapshot is written and another one is due`() async throws {
     let directory = NSTemporaryDirectory() + "syncpay-snapshots-\(UUID().uuidString)"
     defer { try? FileManager.default.removeItem(atPath: directory) }
-    let settings = try await SettingsLoader(
+    let settings = try SettingsLoader(
       file: nil, environment: [:],
       flags: [
         "node.id=1", "cluster.members=1=127.0.0.1:1", "node.data_directory=\(directory)",

@@ -11,7 +11,7 @@ import Testing
   @Test func `a start that ends just as its server is due leaves the address free`() async throws {
     let port = try freePort()
     let flags = ["node.id=1", "node.data_directory=/nowhere", "http.port=\(port)"]
-    let settings = try await SettingsLoader(
+    let settings = try SettingsLoader(
       file: nil, environment: [:], flags: flags + ["cluster.members=1=127.0.0.1:1"]
     ).load()
     let logger = Logger(label: "") { _ in SwiftLogNoOpLogHandler() }

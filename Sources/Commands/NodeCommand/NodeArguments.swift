@@ -73,7 +73,7 @@ package struct NodeArguments: ParsableArguments {
       return isJSON ? Terminal.data(NodeMetrics.json) : Terminal.line(NodeMetrics.text)
     }
     let environment = ProcessInfo.processInfo.environment
-    let complaints = StartErrorLog(isJSON: check ? false : await isLogJSON(environment))
+    let complaints = StartErrorLog(isJSON: check ? false : isLogJSON(environment))
     func failure(_ sentence: String) -> ExitCode {
       complaints.write(sentence)
       return .failure
@@ -82,7 +82,7 @@ package struct NodeArguments: ParsableArguments {
       complaints.write(warning, isWarning: true)
     }
     var loaded: NodeSettings
-    do { loaded = try await load(environment) } catch { throw failure("\(error)") }
+    do { loaded = try load(environment) } catch { throw failure("\(error)") }
     loaded.isLogVouchedFor = vouchForLog
     loaded.isForced = forceNewCluster
     loaded.distortion = distortion
@@ -103,7 +103,7 @@ package struct NodeArguments: ParsableArguments {
     if let shortage = loaded.memoryShortage { logger.warning("\(shortage)") }
     let hangups = await UnixSignalsSequence(trapping: .sighup)
     let reloading = Task { [self] in
-      for await _ in hangups { await reloadLevel(environment, logger) }
+      for await _ in hangups { reloadLevel(environment, logger) }
     }
     defer { reloading.cancel() }
     let manager = ServiceManager(environment)
@@ -138,9 +138,9 @@ package struct NodeArguments: ParsableArguments {
     return logger
   }
 
-  private func load(_ environment: [String: String]) async throws(SettingsProblem) -> NodeSettings {
-    if let settings = try await sandbox.settings(flags: overrides) { return settings }
-    return try await SettingsLoader(file: config, environment: environment, flags: overrides).load()
+  private func load(_ environment: [String: String]) throws(SettingsProblem) -> NodeSettings {
+    if let settings = try sandbox.settings(flags: overrides) { return settings }
+    return try SettingsLoader(file: config, environment: environment, flags: overrides).load()
   }
 
   private static var build: Logger.Metadata {
@@ -151,9 +151,9 @@ package struct NodeArguments: ParsableArguments {
   }
 
   /// Takes `log.level` from the settings as they are now. All others are read only at the start.
-  private func reloadLevel(_ environment: [String: String], _ logger: Logger) async {
+  private func reloadLevel(_ environment: [String: String], _ logger: Logger) {
     do {
-      let level = try await SettingsLoader(file: config, environment: environment, flags: overrides)
+      let level = try SettingsLoader(file: config, environment: environment, flags: overrides)
         .load().logLevel
       NodeLog.level.withLock { $0 = level }
       logger.notice("log.level was read again", metadata: ["level": "\(level)"])
@@ -164,13 +164,13 @@ package struct NodeArguments: ParsableArguments {
   }
 
   /// Whether `log.format` is `json`, by those settings that can be read.
-  private func isLogJSON(_ environment: [String: String]) async -> Bool {
+  private func isLogJSON(_ environment: [String: String]) -> Bool {
     let flags = overrides.filter { $0.hasPrefix("log.format=") }
     for file in [config, nil] {
       guard
-        let loader = try? await SettingsLoader(file: file, environment: environment, flags: flags)
+        let loader = try? SettingsLoader(file: file, environment: environment, flags: flags)
       else { continue }
-      return (try? await loader.isLogJSON()) == true
+      return (try? loader.isLogJSON()) == true
     }
     return false
   }

@@ -50,7 +50,7 @@ extension NodeSettings {
       "time.host_clock_bound_milliseconds=\(SandboxSettings.boundMilliseconds)",
       "log.level=warning", "cluster.first_rules=\(isStrict ? "strict" : "lenient")",
     ]
-    var settings = try await SettingsLoader(file: nil, environment: [:], flags: own + flags).load(
+    var settings = try SettingsLoader(file: nil, environment: [:], flags: own + flags).load(
       isSandbox: true)
     // No peer ever connects, so any free port will do.
     settings.peerBind.port = 0

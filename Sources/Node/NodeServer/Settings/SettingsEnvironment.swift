@@ -9,7 +9,7 @@ package struct SettingsEnvironment: Sendable {
     "SANDBOX_KEY", "WEBHOOK_SECRET",
   ]
 
-  /// The variables that give a setting a value.
+  /// The texts of the variables, by the names of their settings.
   private(set) var settings: [String: String] = [:]
   /// The first variable that is a near miss of a setting, with that setting's variable.
   private(set) var nearMiss: (given: String, meant: String)?
@@ -25,8 +25,8 @@ package struct SettingsEnvironment: Sendable {
       guard !value.allSatisfy(\.isWhitespace), !Self.isOfKubernetes(name, value),
         !Self.unrelatedVariables.contains(name.dropFirst(Self.prefix.count))
       else { continue }
-      guard !names.contains(name) else {
-        settings[name] = value
+      if let place = names.firstIndex(of: name) {
+        settings[SettingKey.all[place].name] = value
         continue
       }
       if let meant = Self.meant(by: name, among: names) {

@@ -1,5 +1,4 @@
 import Bytes
-import Configuration
 import HostFiles
 import PlainText
 import SegmentLog
@@ -13,13 +12,13 @@ struct SettingsFile {
   private let bytes: [UInt8]
   private var scanner: JSONScanner
   /// The settings read so far, by their full keys.
-  private var values: [String: ConfigContent] = [:]
+  private var values: [String: SettingValue] = [:]
 
   private static let byteCountMax = 1 << 20
 
   /// The settings in the file at `path`, by their full keys. Throws if the file cannot be read, or
   /// with line and column if its content is invalid.
-  static func read(_ path: String) throws(SettingsProblem) -> [String: ConfigContent] {
+  static func read(_ path: String) throws(SettingsProblem) -> [String: SettingValue] {
     let bytes: [UInt8]
     let files = GivenFiles()
     do throws(FileError) {
@@ -67,15 +66,15 @@ struct SettingsFile {
 
   private mutating func content(
     _ value: JSONValue, of setting: SettingKey, at position: Int
-  ) throws(SettingsProblem) -> ConfigContent {
+  ) throws(SettingsProblem) -> SettingValue {
     let wanted: String
     switch (setting.kind, value) {
     case (.integer, .number(let number)):
       let digits = String(decoding: number.text(in: bytes.span.bytes), as: UTF8.self)
-      if let integer = Int(digits) { return .int(integer) }
+      if let integer = Int(digits) { return .integer(integer) }
       wanted = "a whole number"
-    case (.boolean, .boolean(let flag)): return .bool(flag)
-    case (.text, .string(let text)): return .string(text.text(in: bytes.span.bytes))
+    case (.boolean, .boolean(let flag)): return .boolean(flag)
+    case (.text, .string(let text)): return .text(text.text(in: bytes.span.bytes))
     case (.list, .array):
       var texts: [String] = []
       while try element() {
@@ -85,7 +84,7 @@ struct SettingsFile {
         }
         texts.append(text.text(in: bytes.span.bytes))
       }
-      return .stringArray(texts)
+      return .list(texts)
     case (.integer, _): wanted = "a whole number"
     case (.boolean, _): wanted = "true or false"
     case (.text, _): wanted = "text"

@@ -1,32 +1,27 @@
 import Replica
 import LedgerRecords
 import Bytes
-import Configuration
 import Logging
 import NodeAPI
 
 /// Reads a node's settings. Precedence: flags, environment variables, file, defaults.
 package struct SettingsLoader: Sendable {
-  /// Reads from the flags, the environment and the file, in this order of precedence.
-  private let reader: ConfigReader
-  private let nearMiss: (given: String, meant: String)?
+  /// The three sources, each by the settings' names.
+  private let flags: [String: SettingValue]
+  private let variables: SettingsEnvironment
+  private let file: [String: SettingValue]
 
   /// Creates a loader. `flags` have the form `key=value`.
   package init(
     file: String?, environment: [String: String], flags: [String]
-  ) async throws(SettingsProblem) {
-    var providers: [any ConfigProvider] = [try Self.flagProvider(flags)]
-    let variables = SettingsEnvironment(environment)
-    nearMiss = variables.nearMiss
-    providers.append(
-      EnvironmentVariablesProvider(environmentVariables: variables.settings)
-        .prefixKeys(with: "syncpay"))
-    if let file { providers.append(Self.provider("file", try SettingsFile.read(file))) }
-    reader = ConfigReader(providers: providers)
+  ) throws(SettingsProblem) {
+    self.flags = try Self.values(ofFlags: flags)
+    variables = SettingsEnvironment(environment)
+    self.file = try file.map(SettingsFile.read) ?? [:]
   }
 
-  private func archive() async throws(SettingsProblem) -> String {
-    let path = try await text(.archiveDirectory, emptyMeans: "")
+  private func archive() throws(SettingsProblem) -> String {
+    let path = try text(.archiveDirectory, emptyMeans: "")
     guard path.isEmpty || path.hasPrefix("/") else {
       throw .wrongKind(
         key: SettingKey.archiveDirectory.name, reason: "\"\(path)\" is not an absolute path")
@@ -35,22 +30,22 @@ package struct SettingsLoader: Sendable {
   }
 
   /// Loads all settings. Validates each one, then the relations between them.
-  package func load(isSandbox: Bool = false) async throws(SettingsProblem) -> NodeSettings {
-    if let (given, meant) = nearMiss {
+  package func load(isSandbox: Bool = false) throws(SettingsProblem) -> NodeSettings {
+    if let (given, meant) = variables.nearMiss {
       throw .contradiction(
         "the variable \(given.debugDescription) names no setting: did you mean \(meant)? Correct "
           + "it, or remove it from the node's environment")
     }
-    let integers: [String: Int] = try await integers()
-    let isJoining = try await boolean(.clusterJoin)
+    let integers: [String: Int] = try integers()
+    let isJoining = try boolean(.clusterJoin)
     guard let number = integers[SettingKey.nodeID.name] else {
       throw .missing(key: SettingKey.nodeID.name)
     }
     let id = NodeID(UInt16(number))
-    let texts = try await list(.clusterMembers)
+    let texts = try list(.clusterMembers)
     let members = try Self.members(texts)
     guard let own = members.first(where: { $0.id == id }) else { throw .notAMember(number) }
-    let name = try await text(.nodeName, emptyMeans: "node\(number)")
+    let name = try text(.nodeName, emptyMeans: "node\(number)")
     guard ClusterMember.isText(name), name.utf8.count <= ClusterMember.shortTextByteCountMax,
       !name.hasPrefix("."), !name.contains("/")
     else {
@@ -61,53 +56,53 @@ package struct SettingsLoader: Sendable {
           + " and without a leading ."
       )
     }
-    let logLevel = try await logLevel()
+    let logLevel = try logLevel()
     var bind = own.address
-    bind.host = try await text(.peerBind, emptyMeans: bind.host)
-    let httpHost = try await text(.httpHost, emptyMeans: "127.0.0.1")
+    bind.host = try text(.peerBind, emptyMeans: bind.host)
+    let httpHost = try text(.httpHost, emptyMeans: "127.0.0.1")
     var settings = NodeSettings(
       id: id, name: name,
-      dataDirectory: try await text(.dataDirectory, emptyMeans: ""),
-      archiveDirectory: try await archive(),
-      clusterName: try await text(.clusterName, emptyMeans: "syncpay"), members: members,
+      dataDirectory: try text(.dataDirectory, emptyMeans: ""),
+      archiveDirectory: try archive(),
+      clusterName: try text(.clusterName, emptyMeans: "syncpay"), members: members,
       isJoining: isJoining, peerBind: bind,
-      timeServers: try Self.servers(try await list(.timeServers)),
-      timeBind: try await timeBind(bind, port: integers[SettingKey.timeServePort.name] ?? 0),
-      usesKernelClock: try await boolean(.timeKernel),
-      keepsJournal: try await boolean(.timeJournal), logLevel: logLevel,
+      timeServers: try Self.servers(try list(.timeServers)),
+      timeBind: try timeBind(bind, port: integers[SettingKey.timeServePort.name] ?? 0),
+      usesKernelClock: try boolean(.timeKernel),
+      keepsJournal: try boolean(.timeJournal), logLevel: logLevel,
       httpHost: httpHost,
-      clientAddress: try await clientAddress(
+      clientAddress: try clientAddress(
         httpHost, port: integers[SettingKey.httpPort.name] ?? 0, own.address.host),
       integers: integers)
-    settings.isLogJSON = try await isLogJSON()
-    settings.firstRules = try await firstRules()
-    settings.firstKey = try await firstKey()
-    settings.founding = try await boolean(.clusterMayFound) ? .withAll : .never
-    settings.hasConsole = try await boolean(.httpConsole)
-    settings.hostNames = try await list(.httpHostNames)
-    settings.hasSearch = try await boolean(.searchEnabled)
-    settings.searchedKeys = try await list(.searchMetadataKeys)
-    settings.witnesses = try WitnessAddress.all(try await list(.evidenceWitnesses))
-    settings.paymentLimits = try await paymentLimits()
+    settings.isLogJSON = try isLogJSON()
+    settings.firstRules = try firstRules()
+    settings.firstKey = try firstKey()
+    settings.founding = try boolean(.clusterMayFound) ? .withAll : .never
+    settings.hasConsole = try boolean(.httpConsole)
+    settings.hostNames = try list(.httpHostNames)
+    settings.hasSearch = try boolean(.searchEnabled)
+    settings.searchedKeys = try list(.searchMetadataKeys)
+    settings.witnesses = try WitnessAddress.all(try list(.evidenceWitnesses))
+    settings.paymentLimits = try paymentLimits()
     settings.pins = try Self.pins(texts)
-    settings.peerTLS = try await peerTLS()
-    settings.isPeerInsecure = try await boolean(.peerInsecure)
-    settings.httpTLS = try await httpTLS()
-    settings.isHTTPInsecure = try await boolean(.httpInsecure)
-    settings.authentication = try await authentication()
-    settings.tokens = try await tokens()
-    let socket = try await text(.adminSocket, emptyMeans: "")
+    settings.peerTLS = try peerTLS()
+    settings.isPeerInsecure = try boolean(.peerInsecure)
+    settings.httpTLS = try httpTLS()
+    settings.isHTTPInsecure = try boolean(.httpInsecure)
+    settings.authentication = try authentication()
+    settings.tokens = try tokens()
+    let socket = try text(.adminSocket, emptyMeans: "")
     settings.adminSocket = socket.isEmpty ? nil : socket
     try check(settings)
     try checkAccess(settings, isSandbox: isSandbox)
     return settings
   }
 
-  private func integers() async throws(SettingsProblem) -> [String: Int] {
+  private func integers() throws(SettingsProblem) -> [String: Int] {
     var integers: [String: Int] = [:]
     for key in SettingKey.all {
       guard case .integer(let standard, let range) = key.kind else { continue }
-      guard let value = try await integer(key) ?? standard else { throw .missing(key: key.name) }
+      guard let value = try integer(key) ?? standard else { throw .missing(key: key.name) }
       guard range.contains(value) else {
         throw .outOfRange(key: key.name, value: value, range: range)
       }
@@ -116,8 +111,8 @@ package struct SettingsLoader: Sendable {
     return integers
   }
 
-  private func paymentLimits() async throws(SettingsProblem) -> [String] {
-    var (texts, rules) = (try await list(.paymentLimits), PaymentRules())
+  private func paymentLimits() throws(SettingsProblem) -> [String] {
+    var (texts, rules) = (try list(.paymentLimits), PaymentRules())
     texts = texts.map { $0.filter { $0 != " " } }
     guard let wrong = texts.first(where: { !rules.addLimit($0) }) else { return texts }
     throw .wrongKind(
@@ -126,8 +121,8 @@ package struct SettingsLoader: Sendable {
         + " a code")
   }
 
-  private func firstRules() async throws(SettingsProblem) -> AccountRules {
-    let name: String = try await text(.clusterFirstRules, emptyMeans: AccountRules.safe.rawValue)
+  private func firstRules() throws(SettingsProblem) -> AccountRules {
+    let name: String = try text(.clusterFirstRules, emptyMeans: AccountRules.safe.rawValue)
     guard let rules = AccountRules(rawValue: name) else {
       throw .wrongKind(
         key: SettingKey.clusterFirstRules.name, reason: "it must be safe, strict or lenient")
@@ -135,8 +130,8 @@ package struct SettingsLoader: Sendable {
     return rules
   }
 
-  private func firstKey() async throws(SettingsProblem) -> FirstKey? {
-    let given: String = try await text(.clusterFirstKey, emptyMeans: "")
+  private func firstKey() throws(SettingsProblem) -> FirstKey? {
+    let given: String = try text(.clusterFirstKey, emptyMeans: "")
     guard !given.isEmpty else { return nil }
     guard let key = FirstKey(text: given) else {
       // The value is not shown, because it may be the key itself.
@@ -147,8 +142,8 @@ package struct SettingsLoader: Sendable {
     return key
   }
 
-  private func authentication() async throws(SettingsProblem) -> AuthenticationMode? {
-    let name = try await text(.httpAuthentication, emptyMeans: "")
+  private func authentication() throws(SettingsProblem) -> AuthenticationMode? {
+    let name = try text(.httpAuthentication, emptyMeans: "")
     guard !name.isEmpty else { return nil }
     guard let mode = AuthenticationMode(rawValue: name) else {
       throw .wrongKind(
@@ -157,8 +152,8 @@ package struct SettingsLoader: Sendable {
     return mode
   }
 
-  private func logLevel() async throws(SettingsProblem) -> Logger.Level {
-    let name = try await text(.logLevel, emptyMeans: "info")
+  private func logLevel() throws(SettingsProblem) -> Logger.Level {
+    let name = try text(.logLevel, emptyMeans: "info")
     guard let level = Logger.Level(rawValue: name) else {
       throw .wrongKind(key: SettingKey.logLevel.name, reason: "\"\(name)\" is not a log level")
     }
@@ -166,21 +161,21 @@ package struct SettingsLoader: Sendable {
   }
 
   /// Whether the log has JSON lines. It is known also if other settings are invalid.
-  package func isLogJSON() async throws(SettingsProblem) -> Bool {
-    let format = try await text(.logFormat, emptyMeans: "text")
+  package func isLogJSON() throws(SettingsProblem) -> Bool {
+    let format = try text(.logFormat, emptyMeans: "text")
     guard ["text", "json"].contains(format) else {
       throw .wrongKind(key: SettingKey.logFormat.name, reason: "it must be text or json")
     }
     return format == "json"
   }
 
-  private func httpTLS() async throws(SettingsProblem) -> TLSFiles? {
-    let certificate = try await text(.httpCertificate, emptyMeans: "")
-    let key = try await text(.httpKey, emptyMeans: "")
+  private func httpTLS() throws(SettingsProblem) -> TLSFiles? {
+    let certificate = try text(.httpCertificate, emptyMeans: "")
+    let key = try text(.httpKey, emptyMeans: "")
     guard certificate.isEmpty == key.isEmpty else {
       throw .contradiction("http.certificate and http.key must be set together")
     }
-    let authorities = try await text(.httpClientAuthorities, emptyMeans: "")
+    let authorities = try text(.httpClientAuthorities, emptyMeans: "")
     guard !certificate.isEmpty else {
       guard authorities.isEmpty else {
         throw .contradiction("http.client_ca needs http.certificate and http.key")
@@ -192,14 +187,14 @@ package struct SettingsLoader: Sendable {
       isPeerOptional: true)
   }
 
-  private func peerTLS() async throws(SettingsProblem) -> TLSFiles? {
-    try await together(.peerCertificate, .peerKey, .peerAuthorities).map {
+  private func peerTLS() throws(SettingsProblem) -> TLSFiles? {
+    try together(.peerCertificate, .peerKey, .peerAuthorities).map {
       TLSFiles(certificate: $0[0], key: $0[1], authorities: $0[2])
     }
   }
 
-  private func tokens() async throws(SettingsProblem) -> TokenSettings? {
-    try await together(.httpTokenKeys, .httpTokenIssuer, .httpTokenAudience).map {
+  private func tokens() throws(SettingsProblem) -> TokenSettings? {
+    try together(.httpTokenKeys, .httpTokenIssuer, .httpTokenAudience).map {
       TokenSettings(keys: $0[0], issuer: $0[1], audience: $0[2])
     }
   }
@@ -207,9 +202,9 @@ package struct SettingsLoader: Sendable {
   /// The values of three settings that have a meaning only together; nil if none is set.
   private func together(
     _ first: SettingKey, _ second: SettingKey, _ third: SettingKey
-  ) async throws(SettingsProblem) -> [String]? {
+  ) throws(SettingsProblem) -> [String]? {
     var values: [String] = []
-    for key in [first, second, third] { values.append(try await text(key, emptyMeans: "")) }
+    for key in [first, second, third] { values.append(try text(key, emptyMeans: "")) }
     if values.allSatisfy(\.isEmpty) { return nil }
     guard !values.contains("") else {
       throw .contradiction("\(first.name), \(second.name) and \(third.name) must be set together")
@@ -219,18 +214,18 @@ package struct SettingsLoader: Sendable {
 
   private func clientAddress(
     _ httpHost: String, port: Int, _ peerHost: String
-  ) async throws(SettingsProblem) -> HostPort {
+  ) throws(SettingsProblem) -> HostPort {
     var usual = HostPort(host: httpHost, port: port)
     if ["0.0.0.0", "::"].contains(httpHost) { usual.host = peerHost }
-    let text = try await text(.httpAdvertise, emptyMeans: "\(usual)")
+    let text = try text(.httpAdvertise, emptyMeans: "\(usual)")
     guard let address = HostPort(text), ClusterMember.isText(text) else {
       throw .wrongKind(key: SettingKey.httpAdvertise.name, reason: "\"\(text)\" is not host:port")
     }
     return address
   }
 
-  private func timeBind(_ bind: HostPort, port: Int) async throws(SettingsProblem) -> HostPort? {
-    guard try await boolean(.timeServe) else { return nil }
+  private func timeBind(_ bind: HostPort, port: Int) throws(SettingsProblem) -> HostPort? {
+    guard try boolean(.timeServe) else { return nil }
     var address = bind
     if port != 0 { address.port = port }
     return address
@@ -311,38 +306,33 @@ package struct SettingsLoader: Sendable {
     }
   }
 
-  private func integer(_ key: SettingKey) async throws(SettingsProblem) -> Int? {
-    do { return try await reader.fetchInt(forKey: ConfigKey(key.name)) } catch {
-      throw .wrongKind(key: key.name, reason: "must be a whole number (\(error))")
-    }
+  private func value(_ key: SettingKey) throws(SettingsProblem) -> SettingValue? {
+    if let value = flags[key.name] { return value }
+    guard let text = variables.settings[key.name] else { return file[key.name] }
+    return try SettingValue(variable: text, of: key)
   }
 
-  private func boolean(_ key: SettingKey) async throws(SettingsProblem) -> Bool {
+  private func integer(_ key: SettingKey) throws(SettingsProblem) -> Int? {
+    if case .integer(let number)? = try value(key) { number } else { nil }
+  }
+
+  private func boolean(_ key: SettingKey) throws(SettingsProblem) -> Bool {
     guard case .boolean(let standard) = key.kind else {
       preconditionFailure("\(key.name) is not a boolean setting")
     }
-    do { return try await reader.fetchBool(forKey: ConfigKey(key.name)) ?? standard } catch {
-      throw .wrongKind(key: key.name, reason: "must be true or false (\(error))")
-    }
+    return if case .boolean(let flag)? = try value(key) { flag } else { standard }
   }
 
-  private func text(
-    _ key: SettingKey, emptyMeans standard: String
-  ) async throws(SettingsProblem) -> String {
-    do {
-      let text = try await reader.fetchString(forKey: ConfigKey(key.name)) ?? ""
-      if !text.isEmpty { return text }
-    } catch {
-      throw .wrongKind(key: key.name, reason: "must be text (\(error))")
-    }
+  private func text(_ key: SettingKey, emptyMeans standard: String) throws(SettingsProblem)
+    -> String
+  {
+    if case .text(let text)? = try value(key), !text.isEmpty { return text }
     if case .text(let value?) = key.kind, !value.isEmpty { return value }
     return standard
   }
 
-  private func list(_ key: SettingKey) async throws(SettingsProblem) -> [String] {
-    do { return try await reader.fetchStringArray(forKey: ConfigKey(key.name)) ?? [] } catch {
-      throw .wrongKind(key: key.name, reason: "must be a list of strings (\(error))")
-    }
+  private func list(_ key: SettingKey) throws(SettingsProblem) -> [String] {
+    if case .list(let texts)? = try value(key) { texts } else { [] }
   }
 
   private static func members(
@@ -392,10 +382,10 @@ package struct SettingsLoader: Sendable {
     return servers
   }
 
-  private static func flagProvider(
-    _ flags: [String]
-  ) throws(SettingsProblem) -> InMemoryProvider {
-    var values: [String: ConfigContent] = [:]
+  private static func values(ofFlags flags: [String]) throws(SettingsProblem)
+    -> [String: SettingValue]
+  {
+    var values: [String: SettingValue] = [:]
     for flag in flags {
       let parts = flag.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       guard parts.count == 2 else { throw .malformedFlag(flag) }
@@ -406,32 +396,8 @@ package struct SettingsLoader: Sendable {
       }
       // An empty flag restores a default, but an unset `$VALUE` must not open the node to all.
       if text.isEmpty, name == SettingKey.httpAuthentication.name { continue }
-      let content: ConfigContent
-      switch key.kind {
-      case .integer:
-        guard let number = Int(text) else {
-          throw .wrongKind(key: name, reason: "must be a whole number, not \"\(text)\"")
-        }
-        content = .int(number)
-      case .boolean:
-        guard let value = Bool(text) else {
-          throw .wrongKind(key: name, reason: "must be true or false, not \"\(text)\"")
-        }
-        content = .bool(value)
-      case .text: content = .string(text)
-      case .list: content = .stringArray(text.split(separator: ",").map(String.init))
-      }
-      values[name] = content
+      values[name] = try SettingValue(text, of: key)
     }
-    return provider("flags", values)
-  }
-
-  private static func provider(_ name: String, _ values: [String: ConfigContent])
-    -> InMemoryProvider
-  {
-    let pairs = values.map {
-      (AbsoluteConfigKey(ConfigKey($0.key)), ConfigValue($0.value, isSecret: false))
-    }
-    return InMemoryProvider(name: name, values: Dictionary(uniqueKeysWithValues: pairs))
+    return values
   }
 }
