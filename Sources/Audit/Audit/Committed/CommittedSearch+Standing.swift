@@ -3,22 +3,22 @@ import Bytes
 import SegmentLog
 
 extension CommittedSearch {
-  /// Whether a node votes after its next start, and with which log. Follows the decisions of
-  /// `NodeRecovery` and `NodeRepair` in NodeRuntime.
+  /// Whether a node votes after its next start, and with which log. It asks what the node itself
+  /// asks: its hard state, and then the repair of its log.
   mutating func standing(of node: NodeEvidence) -> NodeEvidence.Standing {
-    guard let state = node.hardState.state else { return .unclear }
-    guard !state.isTailSuspect else { return .abstains }
+    guard case .state(let state, _, let cluster) = node.hardState else { return .unclear }
     let survey = node.survey
+    switch state.standing(lastTerm: survey.places.last?.term ?? .zero, hasLostBatches: false) {
+    case .abstains: return .abstains
+    case .belongsToOtherLog: return .unclear
+    case .votes: break
+    }
     let last = survey.isEmpty ? LogIndex.zero : survey.lastIndex
-    // A node persists a term before entries of that term, so this hard state belongs to another
-    // log.
-    guard state.term >= survey.places.last?.term ?? .zero else { return .unclear }
     if survey.fault == nil, survey.isEmpty || node.wholeThrough == last,
       state.knownDurable <= last
     {
       return .votes
     }
-    guard case .state(_, _, let cluster) = node.hardState else { return .unclear }
     do throws(LogError) {
       let isAtEnd = isAtEnd(node)
       let found =

@@ -155,3 +155,25 @@ package struct HardStateFile<FS: LogFileSystem>: ~Copyable {
     state = newState
   }
 }
+
+extension HardState {
+  /// How a node takes part in elections after a start.
+  package enum Standing: Sendable {
+    /// It votes as usual.
+    case votes
+    /// It abstains, because its log may have lost batches that it has acknowledged.
+    case abstains
+    /// It cannot start, because the hard state belongs to another log.
+    case belongsToOtherLog
+  }
+
+  /// Returns the standing of a node whose log ends in `lastTerm`. `hasLostBatches` says that
+  /// something other than the hard state shows a loss.
+  ///
+  /// Recovery acts on the result, and the audit predicts the next leader from it.
+  package func standing(lastTerm: Term, hasLostBatches: Bool) -> Standing {
+    if isTailSuspect || hasLostBatches { return .abstains }
+    // A node stores a term before the entries of that term.
+    return term >= lastTerm ? .votes : .belongsToOtherLog
+  }
+}

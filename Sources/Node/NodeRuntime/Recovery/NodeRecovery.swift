@@ -104,20 +104,19 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
     let last = EntryID(
       index: opened.store.positions.last?.index ?? .zero, term: opened.store.lastTerm)
     let isBehind = last.index < signedThrough
+    let standing = hardStateFile.state.standing(lastTerm: last.term, hasLostBatches: isBehind)
+    guard standing != .belongsToOtherLog else {
+      throw .hardStateDamaged(path: directory + "/" + HardStateFile<FileSystem>.fileName)
+    }
     let mayHaveLost =
-      isBehind || hardStateFile.state.isTailSuspect
-      || !last.isAtLeastAsUpToDate(as: hardStateFile.state.voteFloor)
+      standing == .abstains || !last.isAtLeastAsUpToDate(as: hardStateFile.state.voteFloor)
     let owed: OwedMark<FileSystem> = OwedMark(files: files, directory: directory)
     // Before the hard state lets the node vote. A node that has lost nothing refuses the flag.
     if isVouchedFor, mayHaveLost { try owed.record(after: opened.recovery.markCount) }
     configuration.owedMarkCount = try owed.count(beyond: opened.recovery.appliedMarkCount)
     let voteRestriction = try Self.limitVotes(
-      in: &hardStateFile, last: last, isBehind: isBehind, isVouchedFor: isVouchedFor)
+      in: &hardStateFile, last: last, standing: standing, isVouchedFor: isVouchedFor)
     let remembered = hardStateFile.state
-    guard remembered.term >= opened.store.lastTerm else {
-      // A term is stored before its entries, so this hard state does not belong to this log.
-      throw .hardStateDamaged(path: directory + "/" + HardStateFile<FileSystem>.fileName)
-    }
     (owedMark, isBehindSigned, directoryID) = (owed, isBehind, configuration.directoryID)
     self.start = hardStateFile.state.start
     (self.logDirectory, results) = (logDirectory, opening.results)
@@ -145,11 +144,12 @@ package struct NodeRecovery<FileSystem: LogFileSystem>: ~Copyable {
   /// node acknowledged. `last`: the end of the log. Returns the term up to which the node abstains;
   /// nil if it does not.
   private static func limitVotes(
-    in file: inout HardStateFile<FileSystem>, last: EntryID, isBehind: Bool, isVouchedFor: Bool
+    in file: inout HardStateFile<FileSystem>, last: EntryID,
+    standing: SegmentLog.HardState.Standing, isVouchedFor: Bool
   ) throws(LogError) -> Term? {
     var state = file.state
     var restriction: Term?
-    if state.isTailSuspect || isBehind {
+    if standing == .abstains {
       // Start a new term: leaders of earlier terms may count acknowledgements of entries that were
       // lost.
       restriction = isVouchedFor ? nil : state.term
