@@ -104,6 +104,7 @@ let host: [Target] = [
 ]
 
 let accounting: [Target] = [
+  library("Reports", ["Bytes", "HybridTime", "PlainText", "LedgerRecords"]),
   library("Books", ["Bytes", "HybridTime", "PlainText", "LedgerRecords", "Ledger"]),
   library(
     "PaymentFiles",
@@ -112,7 +113,6 @@ let accounting: [Target] = [
 ]
 
 let audit: [Target] = [
-  library("Reports", ["Bytes", "HybridTime", "PlainText", "LedgerRecords"]),
   library(
     "Audit",
     [

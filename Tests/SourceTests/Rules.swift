@@ -24,7 +24,7 @@ enum Rules {
     case (_, "NodeRuntime"): .host
     case (_, "CommitPlugin"), (_, "EmbeddingPlugin"), (_, "NodeCommand"), (_, "Fuzzing"): .program
     case ("Base", _), ("Core", _), ("Accounting", _): .nothing
-    case (_, "Reports"), (_, "Telemetry"), (_, "LedgerModel"): .nothing
+    case (_, "Telemetry"), (_, "LedgerModel"): .nothing
     case ("Host", _), ("Audit", _): .host
     default: file.target.hasPrefix("syncpay") ? .program : .server
     }

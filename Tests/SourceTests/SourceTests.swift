@@ -103,7 +103,7 @@ import Testing
 
   @Test func `an import upward or sideways is found`() {
     for (target, used, count) in [
-      ("Raft", "HostFiles", 1), ("NodeAPI", "Reports", 1), ("Replica", "Raft", 0),
+      ("Raft", "HostFiles", 1), ("NodeAPI", "Audit", 1), ("Replica", "Raft", 0),
     ] {
       #expect(Rules.arrows(Manifest("  library(\"\(target)\", [\"\(used)\"])")).count == count)
     }
