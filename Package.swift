@@ -105,11 +105,12 @@ let host: [Target] = [
 
 let accounting: [Target] = [
   library("Reports", ["Bytes", "HybridTime", "PlainText", "LedgerRecords"]),
-  library("Books", ["Bytes", "HybridTime", "PlainText", "LedgerRecords", "Ledger"]),
+  library("Books", ["Bytes", "HybridTime", "PlainText", "LedgerRecords", "Ledger", "Reports"]),
   library(
     "PaymentFiles",
     ["CExpat", "Bytes", "HybridTime", "PlainText", "SegmentLog", "LedgerRecords"]),
-  library("Reconciliation", ["Bytes", "PlainText", "LedgerRecords", "Books", "PaymentFiles"]),
+  library(
+    "Reconciliation", ["Bytes", "PlainText", "LedgerRecords", "Reports", "Books", "PaymentFiles"]),
 ]
 
 let audit: [Target] = [

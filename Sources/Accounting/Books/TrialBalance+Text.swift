@@ -1,13 +1,14 @@
 import LedgerRecords
 import PlainText
+import Reports
 
 extension TrialBalance {
   /// Renders the trial balance. Tables and HTML have accountants' columns: debit is what an account
   /// sent, and credit what it received. CSV and JSON have the fields of the API.
   package func text(_ format: Format, guardsFormulas: Bool = true) -> [UInt8] {
     switch format {
-    case .table: return Array(page.text.utf8)
-    case .html: return Array(page.html.utf8)
+    case .table: return page.text
+    case .html: return page.html
     case .json: return (isSandbox ? json + ["sandbox": true] : json).bytes + [0x0a]
     case .csv: return csv(guardsFormulas: guardsFormulas)
     }
@@ -56,7 +57,7 @@ extension TrialBalance {
       + (depth.map { " at depth \($0)" } ?? "")
   }
 
-  private var page: StatementPage {
+  private var page: ReportPage {
     let byCurrency = Dictionary(grouping: rows, by: \.key.currency)
     let tables = totals.map { total in
       let currency = total.key.currency
@@ -73,7 +74,7 @@ extension TrialBalance {
         ]
           + [row.closingDebit, row.closingCredit].map { isSum ? money($0) : "" }
       }
-      return StatementPage.Section(
+      return ReportSection(
         titles: [
           "account in \(currency.code)", ">opening", ">debit", ">credit", ">closing",
           ">debit balances", ">credit balances",
@@ -93,8 +94,8 @@ extension TrialBalance {
     let scope: String =
       "It covers \(filterText)" + (ledger.map { " of the ledger \($0)" } ?? "")
       + (zone.map { ", by the days of \($0)." } ?? ".")
-    return StatementPage(
+    return ReportPage(
       title: "Trial balance\(start) through \(period.upperBound)" + (isSandbox ? " (sandbox)" : ""),
-      sections: [.init(heading: scope), .init(heading: state)] + tables + [.init(heading: note)])
+      sections: [.init(scope), .init(state)] + tables + [.init(note)])
   }
 }

@@ -73,7 +73,8 @@ enum HTMLRenderer {
 
   static func page(_ title: (heading: String, kind: String), _ sections: [ReportSection]) -> String
   {
-    let (heading, kind) = (Escaping.markup(title.heading), Escaping.markup(title.kind))
+    let heading: String = Escaping.markup(title.heading)
+    let kind: String = title.kind.isEmpty ? "" : ": " + Escaping.markup(title.kind)
     let verdicts = sections.filter(\.isVerdict)
     let leads = sections.filter(\.isLead) + sections.filter(\.isSummary)
     let footers = sections.filter(\.isFooter)
@@ -82,7 +83,7 @@ enum HTMLRenderer {
     }
     return """
       <!doctype html>
-      <html lang="en"><head><meta charset="utf-8"><title>\(heading): \(kind)</title>
+      <html lang="en"><head><meta charset="utf-8"><title>\(heading)\(kind)</title>
       <meta name="viewport" content="width=device-width">
       <style>
       \(style)
@@ -131,7 +132,8 @@ enum HTMLRenderer {
     }
     let rows = table.rows.prefix(limit).map { "<tr>\(cells("td", $0.map(\.text)))</tr>" }
     let rest = table.rest(limit: limit).map { "<p>… and \($0) more.</p>\n" } ?? ""
-    return "<div class=\"scroll\"><table><tr>\(cells("th", table.columns.map(\.title)))</tr>\n"
+    return "<div class=\"scroll\"><table\(table.endsWithTotal ? " class=\"sum\"" : "")>"
+      + "<thead><tr>\(cells("th", table.columns.map(\.title)))</tr></thead>\n"
       + "\(rows.joined(separator: "\n"))</table></div>\n" + rest
   }
 
@@ -152,7 +154,12 @@ enum HTMLRenderer {
     i.band { height: .8em; opacity: .35 } i.dot { width: .6em; height: .6em; border-radius: 50% }
     svg { display: block; width: 100%; min-width: 640px; max-width: 880px; height: auto }
     p.lead { font-size: 1.1em } .scroll { overflow-x: auto } p { overflow-wrap: anywhere }
-    footer { font-size: 12px; margin-top: 3em; border-top: 1px solid #ccc }
+    footer { font-size: 12px; margin-top: 3em } footer p:first-child { border-top: 1px solid #ccc }
+    td { vertical-align: top; unicode-bidi: isolate } tr { break-inside: avoid }
+    .sum tbody tr:last-child td { font-weight: bold; border-top: 1px solid }
+    @page { margin: 15mm; @bottom-right { content: counter(page) " / " counter(pages) } }
+    @media print { body, table { font-size: 9pt } body { margin: 0 } table { width: 100% } \
+    td { overflow-wrap: anywhere } .scroll { overflow: visible } }
     .verdict { border-left: .4em solid #009e73; background: #eef7f3; padding: .5em 1em; \
     margin: 1.5em 0 }
     .verdict.wrong { border-color: #d55e00; background: #fdf1ea } \

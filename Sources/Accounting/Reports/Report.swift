@@ -106,6 +106,8 @@ package struct ReportTable: Sendable {
   package var constants: [(name: String, value: ReportCell)] = []
   /// Number of existing rows that are not in ``rows``.
   package var omittedCount: UInt64 = 0
+  /// Whether the last row adds the others up.
+  var endsWithTotal: Bool = false
   /// Where to find the omitted rows.
   package var moreHint = "--format json has all"
 

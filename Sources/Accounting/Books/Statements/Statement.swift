@@ -2,6 +2,7 @@ import Ledger
 package import LedgerRecords
 import HybridTime
 import PlainText
+import Reports
 
 /// The entries of one account in a period.
 ///
@@ -138,8 +139,8 @@ package struct Statement: Sendable {
   ) throws(StatementError) -> [UInt8] {
     let zone = Zone(offset: byDate == nil ? offset : { _ in 0 })
     switch format {
-    case .table: return Array(page(zone).text.utf8)
-    case .html: return Array(page(zone).html.utf8)
+    case .table: return page(zone).text
+    case .html: return page(zone).html
     case .camt053: return Array(try BankStatement(self, zone).xml(created: created).utf8)
     case .csv:
       let layout: EntryLayout = byDate == nil ? .statementCSV : .datedStatementCSV

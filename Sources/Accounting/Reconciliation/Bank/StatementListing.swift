@@ -2,6 +2,7 @@ import Books
 import LedgerRecords
 package import PaymentFiles
 import PlainText
+import Reports
 
 /// The output of `reconcile --show`: the parsed statements and their inconsistencies.
 package struct StatementListing {
@@ -24,8 +25,8 @@ package struct StatementListing {
 
   package func text(_ form: ReportForm) -> [UInt8] {
     switch form {
-    case .table: Array(page.text.utf8)
-    case .html: Array(page.html.utf8)
+    case .table: page.text
+    case .html: page.html
     case .json: json + [0x0a]
     case .csv: csv
     }
@@ -100,15 +101,15 @@ package struct StatementListing {
     return bytes
   }
 
-  private var page: StatementPage {
+  private var page: ReportPage {
     let sections = statements.map { statement in
       let hasCodes: Bool = statement.entries.contains { !$0.codes.isEmpty }
       func money(_ amount: BankAmount?) -> String {
         amount?.text(in: statement.currency) ?? "not given"
       }
       let days = statement.from.map { ", \($0) through \(statement.through ?? $0)" } ?? ""
-      return StatementPage.Section(
-        heading: "\(statement.place): \(statement.format.rawValue) of"
+      return ReportSection(
+        "\(statement.place): \(statement.format.rawValue) of"
           + " \(statement.account ?? "an unnamed account") in"
           + " \(statement.currency ?? "an unnamed currency")"
           + "\(days). Opening \(money(statement.opening)), booked \(money(statement.bookedSum)),"
@@ -123,9 +124,9 @@ package struct StatementListing {
             + [(parts + entry.details.summary).shortened(to: 100)]
         })
     }
-    return StatementPage(
+    return ReportPage(
       title: ReportText.count(statements.count, "statement"),
-      sections: sections + remarks.map { .init(heading: $0) })
+      sections: sections + remarks.map { .init($0) })
   }
 }
 

@@ -2,12 +2,13 @@ import Books
 import PlainText
 import LedgerRecords
 import PaymentFiles
+import Reports
 
 extension Reconciliation {
   package func text(_ form: ReportForm) -> [UInt8] {
     switch form {
-    case .table: Array(page(textWidth: 60).text.utf8)
-    case .html: Array(page(textWidth: 200).html.utf8)
+    case .table: page(textWidth: 60).text
+    case .html: page(textWidth: 200).html
     case .json: json + [0x0a]
     case .csv: csv
     }

@@ -2,6 +2,7 @@ import Books
 import LedgerRecords
 import PaymentFiles
 import PlainText
+import Reports
 
 extension Reconciliation {
   /// The maximum number of rows that the text and HTML reports show for each kind of open item, and
@@ -40,23 +41,23 @@ extension Reconciliation {
     ReportText.grouped(units, decimals: bank.currency.exponent)
   }
 
-  func page(textWidth: Int) -> StatementPage {
+  func page(textWidth: Int) -> ReportPage {
     let ids = ledgerIDs
-    let remarks = ([verdict] + problems + hints).map { StatementPage.Section(heading: $0) }
+    let remarks = ([verdict] + problems + hints).map { ReportSection($0) }
     let lists = (Status.allCases.dropFirst() + [.matched]).flatMap { list($0, ids, textWidth) }
     let sign =
       "Amounts have the bank's sign: a credit is positive."
       + (mirror.sign == .mirror
         ? " In the ledger, money at the bank is a negative balance of \(mirror.name)."
         : " The same applies to \(mirror.name).")
-    return StatementPage(
+    return ReportPage(
       title: "Reconciliation of \(mirror.name) in \(bank.currency.code),"
         + " \(bank.days.lowerBound) through \(bank.days.upperBound)",
       sections: remarks + [balances] + withheldList + lists
-        + (bank.notes + [sign]).map { .init(heading: $0) })
+        + (bank.notes + [sign]).map { .init($0) })
   }
 
-  private var withheldList: [StatementPage.Section] {
+  private var withheldList: [ReportSection] {
     guard let withheld, !withheld.isEmpty else { return [] }
     let rows: [[String]] = withheld.prefix(Self.rowCountMax.open).map {
       ["\($0.date)", $0.id, money($0.amount), $0.why, $0.remedy]
@@ -64,13 +65,13 @@ extension Reconciliation {
     let more: String = rows.count < withheld.count ? " (the JSON output lists all)" : ""
     return [
       .init(
-        heading: "Withheld from the proposal\(more):",
+        "Withheld from the proposal\(more):",
         titles: [">date", "id", ">amount", "why", "to book it"],
         rows: rows)
     ]
   }
 
-  private var balances: StatementPage.Section {
+  private var balances: ReportSection {
     var rows = Status.allCases.dropFirst().map { status in
       [
         status.title, ReportText.grouped(items.count { $0.status == status }),
@@ -83,15 +84,14 @@ extension Reconciliation {
       ("Missing from the statements", remainder.inStatements),
     ]
     rows += others.filter { $1 != 0 }.map { [$0, "", money($1)] }
-    return StatementPage.Section(
+    return ReportSection(
       titles: ["", ">items", ">\(bank.currency.code)"],
       rows: [["Balance at the bank", "", bank.closing.map(money) ?? "not given"]] + rows
         + [["Balance in the ledger", "", money(ledgerClosing)]],
       endsWithTotal: true)
   }
 
-  private func list(_ status: Status, _ ids: [String], _ textWidth: Int) -> [StatementPage.Section]
-  {
+  private func list(_ status: Status, _ ids: [String], _ textWidth: Int) -> [ReportSection] {
     let countMax = status == .matched ? Self.rowCountMax.matched : Self.rowCountMax.open
     var rows = [[String]]()
     var count = 0
@@ -128,10 +128,10 @@ extension Reconciliation {
       + "JSON outputs list."
     return [
       .init(
-        heading: status.title + ":", titles: shown.map { titles[$0] },
+        status.title + ":", titles: shown.map { titles[$0] },
         rows: rows.map { row in shown.map { row[$0] } })
     ]
-      + (count > rows.count ? [.init(heading: rest)] : [])
+      + (count > rows.count ? [.init(rest)] : [])
   }
 }
 
