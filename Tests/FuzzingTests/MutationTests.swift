@@ -25,4 +25,16 @@ import Testing
       bytes.withUnsafeBytes { target.run($0) }
     }
   }
+
+  @Test func `no false value in any byte of a claim makes the rules trap`() throws {
+    let seed = try #require(FuzzTarget.claims.seeds.last)
+    #expect(seed.count > 500)
+    for place in seed.indices {
+      for value in [0, 1, 2, 3, 0x7f, 0x80, 0xff, seed[place] &+ 1, seed[place] &- 1] {
+        var bytes = seed
+        bytes[place] = value
+        bytes.withUnsafeBytes { FuzzTarget.claims.run($0) }
+      }
+    }
+  }
 }

@@ -13,12 +13,20 @@ enum ClaimsFuzzing {
       #""z","type":"close_period","through":"1999-12-31""#,
       #""c","type":"open_account","account":"eve","floor":"0","ceiling":"50""#,
       #""w","type":"payment","sender":"ann","receiver":"bob","amount":"1e12","currency":"WETH_2""#,
+      #""l","type":"open_account","account":"lea","floor":"-99","spending_limit":"#
+        + #"{"amount":"50","per":"day","restore_released":true}"#,
+      #""h","type":"hold","sender":"lea","receiver":"bob","amount":"9""#,
+      #""i","type":"hold","sender":"lea","receiver":"ann","amount":"9""#,
     ],
     [
       #""a","type":"payment","sender":"ann","receiver":"bob","amount":"9""#,
       #""d","type":"capture","hold":"b","amount":"2""#, #""e","type":"refund","payment":"a""#,
       #""f","type":"payment","sender":"bob","receiver":"eve","amount":"all","balancing":"sender""#,
       #""g","type":"change_account","account":"eve","state":"closed""#,
+      #""j","type":"adjust_hold","hold":"h","amount":"5""#, #""k","type":"void","hold":"h""#,
+      #""m","type":"group","total":"20","operations":[{"type":"capture","hold":"i","#
+        + #""amount":"rest","force":true},{"type":"refund","payment":"d","amount":"rest"}]"#,
+      #""n","type":"capture","hold":"h","amount":"1","force":true"#,
       #""x","type":"refund","payment":"w""#,
       #""v","type":"refund","payment":"a","value_date":"1999-12-31""#,
       #""y","type":"group","operations":[{"type":"check","account":"ann","entry_count":1}]"#,

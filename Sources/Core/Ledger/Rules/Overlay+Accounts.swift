@@ -8,6 +8,7 @@ extension Overlay {
     _ opening: OpenAccount, by principal: [UInt8]?, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let slot = slot(opening.account, over: ledger)
+    // An account with other decimals is not found, so this check must precede its creation.
     try checkDecimals(of: opening.account.currency, over: ledger)
     var terms = AccountTerms()
     if let state = slots[slot].state {
@@ -39,12 +40,14 @@ extension Overlay {
     if ledger.cluster.hasSafeDefaults, !change.lifts, change.status?.weakens(terms.status) == true {
       throw Rejection(.stateStricter)
     }
+    // Nothing can leave a closed account, and no hold on it can be captured.
     if change.status == .closed, checksLimits(of: slot, over: ledger) {
       guard state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
       guard state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
     }
 
     if let floor = change.floor { terms.floor = floor }
+    // Whoever gives an account a floor has decided what it may spend, as an opening does.
     if terms.floor != .byRule { terms.isUnopened = false }
     if let ceiling = change.ceiling { terms.ceiling = ceiling }
     if let status = change.status { terms.status = status }
@@ -88,12 +91,15 @@ extension Overlay {
     if let closed = ledger.cluster.closedThrough, closing.through <= closed {
       throw Rejection(.periodClosed, of: .through)
     }
+    // The receiving node has put its zone into the record, so that all nodes compute the same days.
     guard closing.zone.name == ledger.cluster.zoneName else { throw Rejection(.zoneDiffers) }
+    // The earliest possible time counts, because a payment of today must never land in a closed day.
     guard let now = ledger.batchTime.proven, closing.zone.day(at: now.earliest) > closing.through
     else {
       throw Rejection(.periodNotOver)
     }
     if let seen = closing.unchangedSince {
+      // The ledger remembers only recent bookings. If they do not reach back, it assumes a change.
       let bookings: RecentBookings? = ledger.bookings(through: EventSequence(sequence.rawValue - 1))
       guard seen < sequence, bookings?.mayHaveChanged(closing, after: seen) == false else {
         throw Rejection(.periodChanged)
@@ -114,6 +120,7 @@ extension Overlay {
 
   /// Rejects `count` new accounts if the ledger has no room for them.
   func checkRoom(for count: Int, over ledger: borrowing LedgerState) throws(Rejection) {
+    precondition((0...2).contains(count), "a step names two accounts")
     guard accountCount(over: ledger) + count <= AccountKey.countMax else {
       throw Rejection(.accountsFull)
     }

@@ -7,6 +7,7 @@ extension Overlay {
     _ step: OperationStep, between parties: Pair, over ledger: borrowing LedgerState
   ) throws(Rejection) {
     let amount = try amount(of: step, between: parties, over: ledger)
+    // A hold passes every check of a payment now, so that its capture need not.
     try check(amount, of: step, between: parties, over: ledger)
     guard openHoldCount(over: ledger) < ledger.cluster.policy[.openHoldsMax] else {
       throw Rejection(.holdsFull)
@@ -18,6 +19,7 @@ extension Overlay {
     var hold = newFacts(.hold, amount, between: parties)
     hold.madeNanoseconds = ledger.batchTime.corrected
     hold.timeoutSeconds = step.timeoutSeconds
+    // The timeout runs from the latest possible time, so that the hold never expires early.
     if let proven = ledger.batchTime.proven { hold.startTimeout(at: proven.latest) }
     set(hold)
     addShares(amount, of: hold.id, from: parties.sender, over: ledger)
@@ -29,6 +31,7 @@ extension Overlay {
     over ledger: borrowing LedgerState
   ) throws(Rejection) {
     var hold: StepFacts = try usableHold(step, of: original, over: ledger)
+    precondition(hold.isOpenHold, "only a capture may name a hold that has ended")
     let parties: Pair = parties(of: hold, over: ledger)
     let currency: Currency = slots[parties.sender].currency
     let total: Int128 = try asked(step, currency) ?? hold.minorUnits
@@ -38,6 +41,7 @@ extension Overlay {
       }
       guard units == hold.minorUnits else { throw Rejection(.amountChanged) }
     }
+    // Something must remain, because only a capture, a void or an expiry ends a hold.
     guard step.part == nil || total > hold.usedUnits else { throw Rejection(.belowCaptured) }
     let change: Int128 = total - hold.minorUnits
     if change > 0 {
@@ -64,6 +68,7 @@ extension Overlay {
     let parties = parties(of: hold, over: ledger)
     let currency = slots[parties.sender].currency
     let remaining = hold.remainingUnits
+    // If every forced leg could exceed its hold, the first one would take the whole total.
     let mayExceed: Bool =
       step.isForced && (member == lastForcedRest || !ledger.cluster.hasSafeDefaults)
     let shared: Int128? = try rest(for: step, in: currency).map {
@@ -72,6 +77,7 @@ extension Overlay {
     let moved: Int128 = if let shared { shared } else { try asked(step, currency) ?? remaining }
     take(moved, for: step)
     guard moved <= remaining || step.isForced else { throw Rejection(.aboveHold) }
+    // No hold has reserved the excess, so it is new money between the two accounts.
     if moved > remaining { try checkKnown(parties, over: ledger) }
     try slots[parties.sender].state?.checkOpen(as: .sender, for: step, in: ledger.cluster)
     try slots[parties.receiver].state?.checkOpen(as: .receiver, for: step, in: ledger.cluster)
@@ -83,6 +89,7 @@ extension Overlay {
       try addTurnover(moved - remaining, in: currency, over: ledger)
     }
 
+    // A forced capture may follow the hold's end, and then releases nothing a second time.
     let ends = hold.state == .open && (step.isFinal || moved >= remaining)
     post(
       .capture, moved, between: parties, heldChange: ends ? -remaining : -min(moved, remaining),
@@ -90,6 +97,7 @@ extension Overlay {
     hold.usedUnits += moved
     if ends { hold.state = .captured }
     set(hold)
+    // A refund names the capture and not the hold, so the capture has facts of its own.
     set(newFacts(.capture, moved, between: parties))
     if ends { restore(max(remaining - moved, 0), of: hold, to: parties.sender, over: ledger) }
   }
@@ -104,6 +112,7 @@ extension Overlay {
       hold.type == .hold
     else { throw Rejection(.holdUnknown) }
     let (sender, receiver) = parties(of: hold, over: ledger)
+    // Permissions come before the state, so that a client learns nothing about others' holds.
     if let scope {
       let payer: [UInt8] = name(of: sender, over: ledger)
       let isAllowed: Bool =
@@ -135,6 +144,8 @@ extension Overlay {
   /// Ends an open hold, and releases what remains of it.
   mutating func release(_ hold: StepFacts, as state: HoldState, over ledger: borrowing LedgerState)
   {
+    precondition(hold.isOpenHold && (state == .voided || state == .expired))
+    // No state is checked: money that a frozen account has reserved must still come back to it.
     let parties = parties(of: hold, over: ledger)
     let type: StepType = state == .expired ? .expiry : .void
     post(type, 0, between: parties, heldChange: -hold.remainingUnits, holdCount: -1)

@@ -56,12 +56,14 @@ extension Overlay {
     guard let balancing else { return asked }
     var most: Int128 = asked
     if balancing != .receiver {
+      // Balancing never borrows: it stops at 0 even if the floor is lower.
       let from = slots[parties.sender].state ?? AccountState()
       let floor = from.terms.lowest(needsFunds: false) ?? 0
       most = min(most, from.sums.available &- max(floor, 0))
       most = min(most, allowances(of: parties.sender, over: ledger)?.remaining ?? most)
     }
     if balancing != .sender {
+      // Without a ceiling it fills the receiver up to 0, which pays off a debt.
       let to = slots[parties.receiver].state ?? AccountState()
       most = min(most, (to.terms.ceiling ?? 0) &- to.sums.balance &- to.sums.heldIn)
     }
@@ -73,6 +75,7 @@ extension Overlay {
     _ amount: Int128, of step: OperationStep, between parties: Pair,
     over ledger: borrowing LedgerState
   ) throws(Rejection) {
+    precondition(amount >= 0, "records and facts have no negative amounts")
     let found = (slots[parties.sender].state, slots[parties.receiver].state)
     let from = found.0 ?? AccountState()
     let to = found.1 ?? AccountState()
@@ -81,8 +84,10 @@ extension Overlay {
     try checkDecimals(of: slots[parties.sender].currency, over: ledger)
     // A refund only reverses what the rules have allowed.
     if step.action != .refund { try checkKnown(parties, over: ledger) }
+    // States come before limits, so that a frozen account is not reported as short of money.
     try from.checkOpen(as: .sender, for: step, in: ledger.cluster)
     try to.checkOpen(as: .receiver, for: step, in: ledger.cluster)
+    // An account that was never opened has no floor, because it cannot pay an opened one.
     let isApart: Bool =
       ledger.cluster.separatesUnopened && (found.0 == nil || from.terms.isUnopened)
     let needsFunds: Bool = ledger.cluster.needsFunds && !isApart
@@ -95,6 +100,7 @@ extension Overlay {
     else {
       throw Rejection(.aboveCeiling)
     }
+    // The ledger's own limits come last, and even a forced step must keep them.
     try checkRoom(for: (found.0 == nil ? 1 : 0) + (found.1 == nil ? 1 : 0), over: ledger)
     try addTurnover(amount, in: slots[parties.sender].currency, over: ledger)
   }
@@ -105,11 +111,14 @@ extension Overlay {
     guard let original else { throw Rejection(.paymentUnknown) }
     let refunded = refundable(step, of: original, over: ledger)
     let receivers = refunded.map { slot(number: $0.receiver, over: ledger) }
+    // A payment that the client may not refund gets the same code as one that does not exist.
     guard !refunded.isEmpty,
       receivers.allSatisfy({ scope?.mayPay(from: name(of: $0, over: ledger)) ?? true })
     else { throw Rejection(.paymentUnknown, hints: hints(on: step, of: original, over: ledger)) }
     let entryCount = entries.count
+    // Backwards, because a later leg may have passed on what an earlier one brought in.
     for var facts in refunded.reversed() {
+      precondition(facts.type != .hold && facts.remainingUnits >= 0)
       let (receiver, sender) = parties(of: facts, over: ledger)
       if ledger.canary.contains(.refundsAgain) { facts.usedUnits = 0 }
       let currency: Currency = slots[sender].currency
@@ -117,6 +126,7 @@ extension Overlay {
       let units: Int128 =
         if let shared { shared } else { try asked(step, currency) ?? facts.remainingUnits }
       guard units <= facts.remainingUnits else { throw Rejection(.aboveRefundable) }
+      // A leg that was refunded in full before does not stop the refund of the others.
       guard units > 0 || step.rest != nil else { continue }
       take(units, for: step)
       do { try check(units, of: step, between: (sender, receiver), over: ledger) } catch {
@@ -151,6 +161,7 @@ extension Overlay {
           minorUnits: stated.minorUnits)
       ]
     }
+    // An amount without a leg would have to guess which of a group's payments is meant.
     return step.hasAmount ? [] : refundableLegs(of: original, over: ledger)
   }
 

@@ -25,6 +25,7 @@ extension Overlay {
   mutating func spend(
     _ amount: Int128, for step: OperationStep, from slot: Int, over ledger: borrowing LedgerState
   ) throws(Rejection) {
+    precondition(amount >= 0)
     guard step.action != .refund, var allowances = allowances(of: slot, over: ledger) else {
       return
     }
@@ -35,6 +36,7 @@ extension Overlay {
         .aboveSpendingLimit,
         hints: hasHints ? RejectionHints(exceeded.map { .exceeding($0.limit.period) }) : [])
     }
+    // A forced step counts too, so that it leaves less for the steps that are not forced.
     allowances.update { $0.spent += amount }
     setAllowances(allowances, of: slot)
   }
@@ -70,6 +72,8 @@ extension Overlay {
   mutating func restore(
     _ released: Int128, of hold: StepFacts, to slot: Int, over ledger: borrowing LedgerState
   ) {
+    precondition(released >= 0 && hold.type == .hold)
+    // The shares keep a hold of an earlier period from raising what may be spent in this one.
     guard let earlier = shares(of: hold.id, over: ledger) else { return }
     if !hold.isOpenHold { set(nil, of: hold.id) }
     func returned(to allowance: Allowance) -> Int128 {

@@ -10,6 +10,7 @@ extension Overlay {
   mutating func apply(
     _ event: DecodedEvent, in records: borrowing RawSpan, over ledger: borrowing LedgerState
   ) throws(Rejection) {
+    precondition(slots.isEmpty && entries.isEmpty && steps.isEmpty, "the overlay was reset")
     hasPrincipal = event.hasPrincipal
     guard event.isEnveloped else {
       var payment = DecodedStep(OperationStep(.pay))
@@ -18,6 +19,7 @@ extension Overlay {
       return try apply(payment, of: event.key, by: RecordRange(), in: records, over: ledger)
     }
     let operation = ledger.operations[Int(event.amount)]
+    // The date belongs to the whole operation, so its rejection names no leg.
     if let date = operation.valueDate, let closed = ledger.cluster.closedThrough, date <= closed,
       !ledger.canary.contains(.datesIntoClosedDays)
     {
@@ -58,6 +60,7 @@ extension Overlay {
     if step.rest != nil, total == nil { total = SharedTotal(amount: step.total(in: records)) }
     var original: Original?
     if !step.original.isEmpty {
+      // A leg may name an earlier leg of its own group, which the ledger does not have yet.
       original =
         decoded.original == key
         ? Original(sequence: sequence) : ledger.original(of: decoded, in: records)
@@ -78,6 +81,8 @@ extension Overlay {
     case .check: try check(step.decoded(in: records), over: ledger)
     case .closePeriod: try close(step.decoded(in: records), over: ledger)
     case .annotate:
+      // The receiving node has checked the permissions for one operation, and the id must still
+      // belong to that one.
       let annotation: Annotation = step.decoded(in: records)
       guard let approved = annotation.approvedFingerprint,
         approved == ledger.fingerprint(ofOriginal: decoded)

@@ -18,6 +18,7 @@ extension Overlay {
     guard let left = shared.left?.minorUnits ?? shared.amount.minorUnits(of: currency) else {
       throw Rejection(.amountTooPrecise, of: .total)
     }
+    precondition(left >= 0)
     shared.left = (currency, left)
     total = shared
     guard let cap = step.part else { return form == .whole ? left : 0 }

@@ -37,6 +37,7 @@ extension Overlay {
   private mutating func checkUnopened(_ parties: Pair, over ledger: borrowing LedgerState)
     throws(Rejection)
   {
+    // A client with credentials is an application, for which an unknown name is a mistake.
     let needsOpened: Bool = hasPrincipal || isOpened(parties.sender) || isOpened(parties.receiver)
     for (slot, party) in [(parties.sender, FaultyField.sender), (parties.receiver, .receiver)]
     where !isOpened(slot) {

@@ -5,6 +5,11 @@ import Bytes
 ///
 /// The rules read and change accounts only through it. The ledger commits it if all steps of the
 /// operation are applied, and drops it otherwise. So nothing has to be undone.
+///
+/// The rules also run on claims that are not yet verified, and a false claim must be a finding
+/// instead of a trap. So they assert only what their own code establishes, and what the decoders of
+/// records, claims and snapshots have checked. For example, no loader checks that an account's
+/// held sums agree with its open holds, and so the sums and the count of holds may wrap around.
 struct Overlay: Sendable {
   /// An account that an operation has asked for.
   struct Slot {
@@ -213,6 +218,7 @@ struct Overlay: Sendable {
   /// Creates an account by use, unless it exists.
   mutating func openIfNew(_ slot: Int, over ledger: borrowing LedgerState) {
     guard slots[slot].state == nil else { return }
+    precondition(slots[slot].newKey != nil && slots[slot].number == nil)
     slots[slot].state = AccountState()
     slots[slot].state?.terms.isUnopened = ledger.cluster.hasSafeDefaults
     slots[slot].number = ledger.accounts.count + openedSlots.count
@@ -221,10 +227,14 @@ struct Overlay: Sendable {
   }
 
   /// Sets the terms of an account that exists.
-  mutating func set(_ terms: AccountTerms, of slot: Int) { slots[slot].state?.terms = terms }
+  mutating func set(_ terms: AccountTerms, of slot: Int) {
+    precondition(slots[slot].state != nil)
+    slots[slot].state?.terms = terms
+  }
 
   /// Sets the allowances of an account that exists.
   mutating func setAllowances(_ allowances: Allowances?, of slot: Int) {
+    precondition(slots[slot].state != nil)
     slots[slot].state?.allowances = allowances
   }
 
@@ -233,6 +243,7 @@ struct Overlay: Sendable {
 
   /// Sets the facts of a step.
   mutating func set(_ facts: StepFacts) {
+    precondition(facts.usedUnits >= 0 && facts.remainingUnits >= 0, "a loader accepts the facts")
     if steps.count >= Self.searchedCountMax { stepPlaces[facts.id] = steps.count }
     steps.append(facts)
   }
@@ -243,6 +254,8 @@ struct Overlay: Sendable {
     _ type: StepType, _ minorUnits: Int128, between parties: Pair, heldChange: Int128 = 0,
     holdCount: Int = 0, holdTotal: Int128 = 0
   ) {
+    precondition(minorUnits >= 0 && (type.movesMoney || minorUnits == 0))
+    precondition(holdCount == 0 || holdCount == (type == .hold ? 1 : -1))
     let step =
       type == .payment && member == nil
       ? nil
@@ -288,14 +301,16 @@ extension AccountState {
 extension LedgerState {
   /// Takes the changes of an overlay.
   mutating func commit(_ overlay: borrowing Overlay) {
+    precondition(overlay.entries.count.isMultiple(of: 2), "every debit has its credit")
     if let day = overlay.closedThrough { cluster.closedThrough = day }
     if overlay.isForced { forcedCount += 1 }
     for currency in overlay.currencies { currencyList.insert(currency) }
     for (currency, total) in overlay.turnovers { turnovers[currency] = total }
     for slot in overlay.openedSlots {
       guard let place = overlay.slots[slot].newKey, let state = overlay.slots[slot].state else {
-        continue
+        preconditionFailure("a new account has its key and its state")
       }
+      precondition(overlay.slots[slot].number == accounts.count, "its entries have this number")
       _ = accounts.open(overlay.newKeys[place].key, state)
     }
     for slot in overlay.slots {
