@@ -24,7 +24,7 @@ import Testing
       "SYNCPAY_HTTP_SERVICE_PORT_WEB": "5001", "SYNCPAY_API_KEY": "secret", "HOME": "/",
       "SYNCPAY_NODE_ID": "2", "SYNCPAY_HTTP_AUTHENTIFICATION": "required",
     ])
-    #expect(environment.settings == ["SYNCPAY_NODE_ID": "2"])
+    #expect(environment.settings == ["node.id": "2"])
     #expect(environment.warnings.isEmpty)
     #expect(environment.nearMiss?.meant == "SYNCPAY_HTTP_AUTHENTICATION")
   }

@@ -11,12 +11,12 @@ struct SandboxArguments: ParsableArguments {
   @Option var sandboxPredecessor: String?
 
   /// The settings of the sandbox; nil if this node is not one.
-  func settings(flags: [String]) async throws(SettingsProblem) -> NodeSettings? {
+  func settings(flags: [String]) throws(SettingsProblem) -> NodeSettings? {
     guard let sandboxDirectory else {
       guard sandboxTime == nil else { throw .contradiction("only a sandbox has a movable clock") }
       return nil
     }
-    return try await .sandbox(
+    return try .sandbox(
       directory: sandboxDirectory, host: sandboxHost, port: sandboxPort, time: sandboxTime,
       isStrict: sandboxStrict, predecessor: sandboxPredecessor, flags: flags)
   }

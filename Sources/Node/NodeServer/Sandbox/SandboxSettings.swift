@@ -34,7 +34,7 @@ extension NodeSettings {
   package static func sandbox(
     directory: String, host: String, port: Int, time: Int64?, isStrict: Bool, predecessor: String?,
     flags: [String]
-  ) async throws(SettingsProblem) -> NodeSettings {
+  ) throws(SettingsProblem) -> NodeSettings {
     for (prefixes, reason) in reserved {
       guard let flag = flags.first(where: { prefixes.contains(where: $0.hasPrefix) }) else {
         continue
