@@ -1,3 +1,12 @@
+/// What became of one operation of a batch request.
+package struct Delivery<Value: Sendable>: Sendable {
+  /// The ledger's decision, which may be a rejection, or why there is none.
+  package let result: Result<Value, ClientError>
+  /// The response about this operation, or nil if only whole requests have failed.
+  package let item: BatchItem?
+  package let attempts: OutcomeClassifier
+}
+
 extension LedgerClient {
   typealias Outcome = Result<LedgerEvent, ClientError>
 
@@ -12,7 +21,7 @@ extension LedgerClient {
   @discardableResult
   public func send(_ operation: LedgerOperation) async throws(ClientError) -> LedgerEvent {
     guard !operation.dropsIDs else { throw Self.droppedIDs }
-    let line = OperationLine(operation)
+    let line = OperationLine(operation.body)
     let deadline: ContinuousClock.Instant = .now + timeout
     var attempts = OutcomeClassifier()
     var isCounted: Bool = false
@@ -27,8 +36,12 @@ extension LedgerClient {
       }
     }
     defer { if isCounted { batches?.finish(with: self) } }
-    return try await send([line], entries: true, after: [attempts], deadline: deadline)
-      .outcomes[0].get()
+    let sent = await send(
+      [line], BatchOptions(hasEntries: true), after: [attempts], until: deadline
+    ) {
+      item, _ in LedgerEvent(item.document)
+    }
+    return try sent.deliveries[0].result.flatMap(\.outcome).get()
   }
 
   /// Applies independent operations, and returns the outcome of each. They are applied in order,
@@ -51,14 +64,16 @@ extension LedgerClient {
       var list: [OperationLine] = []
       var byteCount: Int = 0
       for operation in operations[results.count...].prefix(Self.listLimits.count) {
-        let line = OperationLine(operation)
-        byteCount += line.json.utf8.count + 1
+        let line = OperationLine(operation.body)
+        byteCount += line.json.count + 1
         guard list.isEmpty || byteCount <= Self.listLimits.byteCount else { break }
         list.append(line)
       }
-      let (outcomes, failure) = await send(
-        list, entries: entries, after: list.map { _ in OutcomeClassifier() })
-      results += outcomes
+      let (deliveries, failure) = await send(list, BatchOptions(hasEntries: entries)) {
+        item, line in
+        entries ? LedgerEvent(item.document) : LedgerEvent(brief: item.document, type: line.type)
+      }
+      results += deliveries.map { $0.result.flatMap(\.outcome) }
       // The remaining batches would fail in the same way, each after its own timeout.
       if let failure { results += operations[results.count...].map { _ in .failure(failure) } }
     }
@@ -77,17 +92,16 @@ extension LedgerClient {
     _ operations: [LedgerOperation]
   ) async throws(ClientError) -> [Result<LedgerTrial, ClientError>] {
     guard !operations.isEmpty else { return [] }
-    let list = operations.map(OperationLine.init)
+    let list = operations.map { OperationLine($0.body) }
     var trials: [Result<LedgerTrial, ClientError>] = []
     try await retry {
-      OperationLine.request(list, query: "?dry_run=true")
+      OperationLine.request(list, BatchOptions(isDry: true, hasEntries: true))
     } judge: { outcome throws(ClientError) in
-      guard let items = OperationLine.items(outcome, about: list, { item, _ in LedgerTrial(item) })
-      else {
-        return try Self.cause(outcome)
+      let items = OperationLine.items(outcome, about: list) { item, _ in LedgerTrial(item.document)
       }
-      trials = items
-      for case .failure(.refused(500..., let code, let message)) in items {
+      guard let items else { return try Self.cause(outcome) }
+      trials = items.map(\.result)
+      for case .failure(.refused(500..., let code, let message)) in trials {
         return "\(message) (\(code))"
       }
       return nil
@@ -95,23 +109,32 @@ extension LedgerClient {
     return trials
   }
 
-  /// Sends one batch request. Returns the outcomes, and any failure that later batches would meet
-  /// too. `earlier` has each operation's previous attempts.
-  private func send(
-    _ list: [OperationLine], entries: Bool, after earlier: [OutcomeClassifier],
-    deadline: ContinuousClock.Instant? = nil
-  ) async -> (outcomes: [Outcome], failure: ClientError?) {
-    var results = [Outcome?](repeating: nil, count: list.count)
+  /// Sends operations that are already encoded, in one request unless that is too large. Returns
+  /// what became of each, and any failure that later batches would meet too. `first` is the
+  /// position of the node that is tried first.
+  package func deliver(
+    _ list: [OperationLine], _ options: BatchOptions, startingAt first: Int = 0
+  ) async -> (deliveries: [Delivery<BatchItem>], failure: ClientError?) {
+    guard !list.isEmpty else { return ([], nil) }
+    return await send(list, options, startingAt: first) { item, _ in
+      !options.hasEntries || LedgerTrial(item.document) != nil ? item : nil
+    }
+  }
+
+  /// The same with results that `read` makes. `earlier` has each operation's previous attempts.
+  private func send<Value>(
+    _ list: [OperationLine], _ options: BatchOptions, startingAt first: Int = 0,
+    after earlier: [OutcomeClassifier]? = nil, until deadline: ContinuousClock.Instant? = nil,
+    _ read: (BatchItem, OperationLine) -> Value?
+  ) async -> (deliveries: [Delivery<Value>], failure: ClientError?) {
+    var results = [Delivery<Value>?](repeating: nil, count: list.count)
     var open = Array(list.indices)
-    var tries = earlier
+    var tries: [OutcomeClassifier] = earlier ?? list.map { _ in OutcomeClassifier() }
     do throws(ClientError) {
-      try await retry(deadline: deadline) {
-        OperationLine.request(open.map { list[$0] }, query: entries ? "" : "?entries=false")
+      try await retry(startingAt: first, deadline: deadline) {
+        OperationLine.request(open.map { list[$0] }, options)
       } judge: { outcome throws(ClientError) in
-        let items = OperationLine.items(outcome, about: open.map { list[$0] }) { item, line in
-          entries ? LedgerEvent(item) : LedgerEvent(brief: item, type: line.type)
-        }
-        guard let items else {
+        guard let items = OperationLine.items(outcome, about: open.map { list[$0] }, read) else {
           let verdicts = open.map { tries[$0].note(outcome) }
           if case .success(let answer) = outcome, verdicts[0] != .retry {
             throw ClientError(answer)
@@ -119,9 +142,12 @@ extension LedgerClient {
           return outcome.failureReason
         }
         var cause: String?
-        for (place, item) in zip(open, items) {
-          results[place] = tries[place].outcome(item, of: list[place].id)
-          if results[place] == nil, case .failure(let error) = item { cause = error.description }
+        for (place, (item, result)) in zip(open, items) {
+          if let decided = tries[place].outcome(result, of: list[place].id) {
+            results[place] = Delivery(result: decided, item: item, attempts: tries[place])
+          } else if case .failure(let error) = result {
+            cause = error.description
+          }
         }
         open.removeAll { results[$0] != nil }
         return cause
@@ -135,16 +161,17 @@ extension LedgerClient {
       let half = open.count / 2
       for part in [open[..<half], open[half...]] where half > 0 && failure == nil {
         let sent = await send(
-          part.map { list[$0] }, entries: entries, after: part.map { tries[$0] })
-        for (place, outcome) in zip(part, sent.outcomes) { results[place] = outcome }
+          part.map { list[$0] }, options, startingAt: first, after: part.map { tries[$0] }, read)
+        for (place, delivery) in zip(part, sent.deliveries) { results[place] = delivery }
         failure = sent.failure
       }
       let last = failure ?? error
       let cause = if case .unavailable(let cause) = last { cause } else { last.description }
-      let all = list.indices.map { place in
-        results[place]
-          ?? .failure(
-            tries[place].isInDoubt ? .inDoubt(transactionID: list[place].id, cause: cause) : last)
+      let all: [Delivery<Value>] = list.indices.map { place in
+        let error: ClientError =
+          tries[place].isInDoubt ? .inDoubt(transactionID: list[place].id, cause: cause) : last
+        return results[place]
+          ?? Delivery(result: .failure(error), item: nil, attempts: tries[place])
       }
       return (all, failure)
     }

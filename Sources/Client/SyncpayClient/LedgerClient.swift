@@ -32,6 +32,8 @@ public final class LedgerClient: Sendable {
 
   private let http: Mutex<NodeClient>
   private let seeds: [NodeAddress]
+  /// Whether the seeds are the only nodes to use, because the caller has found or chosen them.
+  private let isPinned: Bool
   let timeout: Duration
   /// Nil if calls do not share requests.
   let batches: BatchQueue?
@@ -61,12 +63,13 @@ public final class LedgerClient: Sendable {
 
   /// Creates a client over given connections.
   package init(
-    _ http: NodeClient, seeds: [NodeAddress], timeout: Duration,
+    _ http: NodeClient, seeds: [NodeAddress], isPinned: Bool = false, timeout: Duration,
     makeKey: (@Sendable () async -> String)? = nil, isBatching: Bool = false
   ) {
     self.http = Mutex(http)
     batches = isBatching ? BatchQueue() : nil
     self.seeds = seeds
+    self.isPinned = isPinned
     self.timeout = timeout
     self.makeKey = makeKey
   }
@@ -104,7 +107,7 @@ public final class LedgerClient: Sendable {
 
   /// Reads from any node. `wait` says how long a node may wait before it responds. `absent` gets
   /// the responses with the status 404. For `refusesOthers`, see
-  /// ``retry(wait:refusesOthers:deadline:_:judge:)``.
+  /// `retry`.
   package func read<Value>(
     _ request: NodeRequest, wait: Duration = .zero, refusesOthers: Bool = false,
     absent: (JSONDocument) -> Value? = { _ in nil }, _ parse: (Answer) -> Value?
@@ -136,15 +139,15 @@ public final class LedgerClient: Sendable {
   /// `refusesOthers`, it throws at once if all addresses belong to another ledger. `deadline` is
   /// the end of a call that has begun earlier.
   func retry(
-    wait: Duration = .zero, refusesOthers: Bool = false, deadline: ContinuousClock.Instant? = nil,
-    _ request: () -> NodeRequest,
+    wait: Duration = .zero, refusesOthers: Bool = false, startingAt first: Int = 0,
+    deadline: ContinuousClock.Instant? = nil, _ request: () -> NodeRequest,
     judge: (Result<Answer, NoAnswer>) throws(ClientError) -> String?
   ) async throws(ClientError) {
     var policy = RetryPolicy(total: deadline.map { $0 - .now } ?? timeout + wait)
     var http = http.withLock { $0 }
     if let makeKey { http.apiKey = await makeKey().filter { !$0.isWhitespace } }
     policy.attempt += wait
-    var rounds = NodeRounds(seeds, policy, silent: silent)
+    var rounds = NodeRounds(seeds, startingAt: first, policy, silent: silent)
     var causes = [String: String]()
     var isFirst = true
     var found = Found()
@@ -186,6 +189,7 @@ public final class LedgerClient: Sendable {
   private func nodes(
     _ http: NodeClient, isStale: Bool, within limit: Duration, _ causes: inout [String: String]
   ) async throws(ClientError) -> Found? {
+    guard !isPinned else { return Found(nodes: seeds) }
     let last = lastSeenCluster.withLock { $0 }
     if let last, !isStale, !last.isLedgerPending { return Found(nodes: last.nodes) }
     guard limit > .milliseconds(50) else { return nil }
@@ -207,9 +211,7 @@ public final class LedgerClient: Sendable {
       if view.nodes.isEmpty, let denial = view.denial {
         throw .refused(status: 401, code: "credentials_refused", message: denial)
       }
-      guard view.foreign.isEmpty else {
-        throw .invalidOptions("the nodes belong to several clusters.")
-      }
+      if let mixture = view.mixture { throw .invalidOptions(mixture) }
       guard !view.nodes.isEmpty else { return Found() }
     }
     if let ledger = last?.ledger ?? view.ledger {

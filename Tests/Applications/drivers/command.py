@@ -24,7 +24,7 @@ def single(id, sender, amount, length):
     words = f"--id={id}", f"--from={sender}", f"--amount={amount}", "--reference=" + "x" * length
     done = pay(*words, "--to=shop")
     if done.returncode == 0:
-        return "again" if json.loads(done.stdout)["event"]["duplicate"] else "applied"
+        return "again" if json.loads(done.stdout)["duplicate"] else "applied"
     if done.returncode == 1:
         return ("rejected:" if " was rejected" in done.stderr else "refused:") + code(done.stderr)
     assert done.returncode == 2, done.stderr

@@ -44,7 +44,7 @@ extension LogDifference: Report {
   }
 
   /// The sums of the listed operations in each history.
-  private var sums: (old: [Currency: MoneySums], new: [Currency: MoneySums]) {
+  private var sums: (old: [Currency: ExactAmounts], new: [Currency: ExactAmounts]) {
     operations.reduce(into: ([:], [:])) { sums, loss in
       sums.0.add(loss.old.sums)
       sums.1.add(loss.new?.sums ?? [:])
@@ -171,7 +171,7 @@ extension LogDifference: Report {
 
   package var json: JSONMembers {
     func history(
-      _ statement: CommittedStatement, _ provenance: Provenance, _ sums: [Currency: MoneySums]
+      _ statement: CommittedStatement, _ provenance: Provenance, _ sums: [Currency: ExactAmounts]
     )
       -> JSONMembers
     {

@@ -47,26 +47,27 @@ package struct LoggedEvent: Sendable {
   }
 
   /// What the event has moved, and how it has changed what is reserved, in minor units.
-  package var sums: [Currency: MoneySums] {
-    var sums: [Currency: MoneySums] = [:]
+  package var sums: [Currency: ExactAmounts] {
+    var sums: [Currency: ExactAmounts] = [:]
     for one in entries where one.entry.side == .credit {
-      sums[one.account.currency, default: MoneySums()].moved += one.entry.change
-      sums[one.account.currency, default: MoneySums()].reserved += one.entry.step?.heldChange ?? 0
+      sums[one.account.currency, default: ExactAmounts()].moved += one.entry.change
+      sums[one.account.currency, default: ExactAmounts()].reserved +=
+        one.entry.step?.heldChange ?? 0
     }
     return sums
   }
 }
 
 /// Amounts in one currency, in minor units.
-package struct MoneySums: Hashable, Sendable {
+package struct ExactAmounts: Hashable, Sendable {
   var moved: Int128 = 0
   /// It is negative if holds have released more than they have reserved.
   var reserved: Int128 = 0
 }
 
-extension [Currency: MoneySums] {
-  mutating func add(_ other: [Currency: MoneySums]) {
-    merge(other) { MoneySums(moved: $0.moved + $1.moved, reserved: $0.reserved + $1.reserved) }
+extension [Currency: ExactAmounts] {
+  mutating func add(_ other: [Currency: ExactAmounts]) {
+    merge(other) { ExactAmounts(moved: $0.moved + $1.moved, reserved: $0.reserved + $1.reserved) }
   }
 
   /// The sums as text, such as `10.00 USD moved, 5.00 EUR reserved`.

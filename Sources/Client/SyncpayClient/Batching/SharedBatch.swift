@@ -56,20 +56,20 @@ final class SharedBatch: Sendable {
   private let state: Mutex<State>
 
   static func mayHave(_ line: OperationLine) -> Bool {
-    line.json.utf8.count + "[]".count <= byteCountMax && !unsharedTypes.contains(line.type)
+    line.json.count + "[]".count <= byteCountMax && !unsharedTypes.contains(line.type)
   }
 
   init(_ first: OperationLine, deadline: ContinuousClock.Instant, due: ContinuousClock.Instant) {
     precondition(Self.mayHave(first))
     self.due = due
-    let byteCount: Int = first.json.utf8.count + "[]".count
+    let byteCount: Int = first.json.count + "[]".count
     state = Mutex(State(callers: [Caller(line: first)], byteCount: byteCount, deadline: deadline))
   }
 
   /// Returns the call's place, or nil if there is no room for it.
   func add(_ line: OperationLine, deadline: ContinuousClock.Instant) -> Int? {
     state.withLock { state in
-      let byteCount: Int = state.byteCount + line.json.utf8.count + ",".count
+      let byteCount: Int = state.byteCount + line.json.count + ",".count
       guard state.callers.count < Self.countMax, byteCount <= Self.byteCountMax, .now < due else {
         return nil
       }
@@ -128,11 +128,11 @@ final class SharedBatch: Sendable {
           for place in places { state.callers[place].isUnderWay = true }
           return places.map { ($0, state.callers[$0].line) }
         }
-        return OperationLine.request(sent.map(\.line))
+        return OperationLine.request(sent.map(\.line), BatchOptions(hasEntries: true))
       } judge: { reply in
         let items: [LedgerClient.Outcome]? = OperationLine.items(reply, about: sent.map(\.line)) {
-          item, _ in LedgerEvent(item)
-        }
+          item, _ in LedgerEvent(item.document)
+        }?.map { $0.result.flatMap(\.outcome) }
         return state.withLock { Self.record(reply, items, at: sent.map(\.place), in: &$0) }
       }
     } catch {

@@ -49,6 +49,14 @@ package struct ClusterView: Sendable {
     return members.contains { $0.key.map { keys.contains($0) } ?? false }
   }
 
+  /// The message about given addresses of several clusters, or nil if they belong to one.
+  package var mixture: String? {
+    foreign.isEmpty
+      ? nil
+      : "the nodes belong to several clusters: \(nodes.first?.name ?? "-") is in another one than"
+        + " \(foreign.map(\.name).joined(separator: ", "))."
+  }
+
   /// Why no node was found, as text.
   package var silence: String {
     silent.map { "\($0.node.name): \($0.reason)" }.joined(separator: "; ")

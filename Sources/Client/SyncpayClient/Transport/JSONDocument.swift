@@ -33,7 +33,7 @@ package enum JSONDocument: Hashable, Sendable {
   }
 
   /// Limits for node answers and configuration files. Their size is limited before they are parsed.
-  private static let limits = JSONLimits(
+  static let limits = JSONLimits(
     depthMax: JSONLimits.depthCeiling, stringByteCountMax: 1 << 24, numberByteCountMax: 1024)
 
   /// Reads one document (RFC 8259).

@@ -80,7 +80,7 @@ package final class SilentNodes: Sendable {
 }
 
 /// The attempts of one request: which node is next, how long it may take, and the pauses between
-/// rounds. Every command and benchmark retries through it; the caller judges the responses.
+/// rounds. The caller judges the responses.
 package struct NodeRounds {
   package struct Attempt: Sendable {
     /// The node to ask.
@@ -156,17 +156,12 @@ package struct NodeRounds {
   }
 
   /// Makes an attempt, and returns a failure instead of throwing it.
-  package mutating func reply(
+  mutating func reply(
     to request: NodeRequest, _ attempt: Attempt, with client: NodeClient
   ) async -> Result<Answer, NoAnswer> {
     do { return .success(try await send(request, attempt, with: client)) } catch {
       return .failure(error)
     }
-  }
-
-  /// Uses this attempt's node for the next attempt too.
-  package mutating func stay(at attempt: Attempt) {
-    remainingNodes = [attempt.node] + remainingNodes
   }
 
   /// Begins a round with the present ``nodes``, without a pause.

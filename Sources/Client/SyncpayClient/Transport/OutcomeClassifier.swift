@@ -1,17 +1,14 @@
 import LedgerRecords
 
-/// Decides what the failed attempts of one operation prove. Everything in Swift that sends an
-/// operation uses it.
+/// Decides what the failed attempts of one operation prove.
 ///
 /// An operation is "not made" only if no try can have reached a node, or if a node itself says so
 /// for every attempt. Everything else is in doubt.
 package struct OutcomeClassifier: Sendable {
   /// What follows from an attempt that has not returned the applied operation.
-  package enum Verdict: Sendable {
+  enum Verdict: Sendable {
     /// Another try may give the outcome.
     case retry
-    /// The ledger has rejected the operation.
-    case rejected
     /// No try has made the operation, and another one would be refused too.
     case refused
     /// Another try would be refused too, but one may have made the operation.
@@ -20,20 +17,20 @@ package struct OutcomeClassifier: Sendable {
 
   /// Whether one of the attempts so far may have made the operation.
   package private(set) var isInDoubt = false
-
-  /// Creates a classifier for an operation that has not been sent yet.
-  package init() {}
+  /// The number of attempts that have failed.
+  package private(set) var failureCount: Int = 0
 
   /// Notes a request that failed as a whole, or whose response cannot be used.
-  package mutating func note(_ reply: Result<Answer, NoAnswer>) -> Verdict {
+  mutating func note(_ reply: Result<Answer, NoAnswer>) -> Verdict {
+    if case .success(let answer) = reply, let code = answer.nodeErrorCode {
+      return note(status: answer.status, code: code)
+    }
+    failureCount += 1
     switch reply {
     case .failure(let silence):
       isInDoubt = isInDoubt || !silence.isUnsent
       return .retry
     case .success(let answer):
-      if let code = answer.nodeErrorCode {
-        return answer.isRejection ? .rejected : noteRefusal(status: answer.status, code: code)
-      }
       isInDoubt = true
       // A proxy would refuse the size again. It may also have refused the response, after the
       // operation was applied.
@@ -41,15 +38,9 @@ package struct OutcomeClassifier: Sendable {
     }
   }
 
-  /// Notes an error in an element of a batch response. Its status is part of the body, so the node
-  /// has written it.
-  package mutating func note(status: Int, code: String) -> Verdict {
-    if status == 409, OutcomeCode.rejectionNames.contains(code) { return .rejected }
-    return noteRefusal(status: status, code: code)
-  }
-
-  /// Notes a node's own error about an operation that the ledger has not rejected.
-  private mutating func noteRefusal(status: Int, code: String) -> Verdict {
+  /// Notes a node's own error about an operation that the ledger has not decided.
+  mutating func note(status: Int, code: String) -> Verdict {
+    failureCount += 1
     // Like a rejection, this error concerns the id, so it holds for all attempts. Any other error
     // describes only its own attempt.
     if code == OutcomeCode.idReused.name { return .refused }
@@ -62,28 +53,13 @@ package struct OutcomeClassifier: Sendable {
   }
 }
 
-extension OutcomeCode {
-  fileprivate static let rejectionNames = Set(allCases.filter(\.isRejection).map(\.name))
-}
-
 extension Answer {
-  /// Whether the body says that the ledger has rejected the operation. The status and the code do
-  /// not prove that: a gateway may change the status, and some refusals have a rejection's code.
-  package var isRejection: Bool {
-    guard let code = body?["code"]?.text, OutcomeCode.rejectionNames.contains(code),
-      code != OutcomeCode.idReused.name
-    else { return false }
-    // The routes for plain payments have no such field, but always use these words.
-    return body?["status"] == "rejected"
-      || body?["error"]?.text?.hasPrefix("The payment was rejected at sequence ") == true
-  }
-
   /// The code of an error that a node has written, or nil if a gateway may have written it.
   ///
   /// Gateways use the same codes, such as `overloaded`. Only a node's errors have the field
-  /// `source`, and a rejection is the record of its operation.
+  /// `source`.
   package var nodeErrorCode: String? {
-    guard !isSuccess, body?["source"] == "syncpay" || isRejection,
+    guard !isSuccess, body?["source"] == "syncpay",
       case .string(let code) = body?["code"], body?["error"]?.text != nil
     else { return nil }
     // A node sends the elements of a batch response only with status 200. A gateway has changed

@@ -5,36 +5,27 @@ import PlainText
 
 /// What the commands say about accounts that do not exist, and about rejections.
 extension NodeOptions {
-  /// Returns why an operation was not made. It is "rejected" if the ledger has decided so, and
-  /// "refused" if it never reached the log.
-  func verdict(_ answer: Answer, of request: NodeRequest) async -> String {
-    let sentence: String = answer.sentence
-    guard answer.isRejection else { return "refused: \(sentence)" }
-    // The node's first words would repeat those of the caller.
-    let text: String =
-      sentence.firstRange(of: "rejected").map { String(sentence[$0.lowerBound...]) }
-      ?? "rejected: " + sentence
-    guard answer.body?["duplicate"]?.bool != true else {
-      return text
-        + ". That is the outcome of an earlier request, and the id is used up: to try again, "
+  /// Returns advice on the rejection of an operation, to append to its reason.
+  func hint(on item: BatchItem, of sent: JSONDocument) async -> String {
+    guard !item.isDuplicate else {
+      return ". That is the outcome of an earlier request, and the id is used up: to try again, "
         + "use a new id."
     }
-    guard answer.body?["code"]?.text == OutcomeCode.unknownAccount.name,
-      let name = answer.body?["account"]?.text,
-      let sent = try? JSONDocument(parsing: request.body ?? [])
-    else { return text }
-    let step = answer.body?["member"]?.integer.flatMap {
+    let rejection: JSONDocument = item.document
+    guard item.code == OutcomeCode.unknownAccount.name, let name = rejection["account"]?.text
+    else { return "" }
+    let step = rejection["member"]?.integer.flatMap {
       sent["operations"]?.elements?.dropFirst($0).first
     }
     let hint = try? await read { try await Self.hint(name, (step ?? sent)["currency"]?.text, $0) }
-    return text + (hint.map { $0.isEmpty ? "" : "." + $0 } ?? "")
+    return hint.map { $0.isEmpty ? "" : "." + $0 } ?? ""
   }
 
   /// The maximum number of accounts that are looked up for a warning.
   private static let lookupCountMax = 200
 
-  /// At a terminal: says which accounts the payments and holds of requests to `path` will open.
-  func warnOfNewAccounts(_ bodies: some Sequence<JSONDocument>, at path: String) async {
+  /// At a terminal: says which accounts the payments and holds of some operations will open.
+  func warnOfNewAccounts(_ bodies: some Sequence<JSONDocument>) async {
     guard Terminal.isProgressShown else { return }
     var seen = Set<[String]>()
     var named = [(name: String, currency: String, in: JSONDocument)]()
@@ -55,9 +46,8 @@ extension NodeOptions {
     try? await read { reader in
       for (name, currency, body) in named.prefix(Self.lookupCountMax) {
         guard let hint = try await Self.hint(name, currency, reader) else { continue }
-        let trial = try await reader.answer(
-          .post(path + "?dry_run=true", body), or: [400, 403, 409])
-        guard trial.isSuccess, trial.body?["duplicate"]?.bool == false else { continue }
+        let trials = try await reader.ledger.trials(of: [OperationLine(body)], isBrief: true)
+        guard let trial = trials[0], trial.isApplied, !trial.isDuplicate else { continue }
         Terminal.complain(
           "warning: this opens the account '\(name)' in \(currency).\(hint)".printable)
       }

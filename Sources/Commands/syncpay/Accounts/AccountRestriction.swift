@@ -49,7 +49,7 @@ struct AccountRestriction: ParsableArguments {
         ("expected_version", lift ? nil : account[basis.isRetry ? "expected_version" : "version"]),
       ])
     }
-    try await change.operation.make("POST", "/v1/groups", [("operations", .array(legs))])
+    try await change.operation.make("group", [("operations", .array(legs))])
   }
 
   /// Throws if the account has a stricter state. Returns the version that the change must expect,

@@ -132,8 +132,9 @@ struct AccountChange: ParsableArguments {
     _ fields: [(String, JSONDocument?)], amounts: AmountOptions? = nil, version: UInt64? = nil
   ) async throws {
     try await operation.make(
-      "PATCH", name.path,
+      "change_account",
       fields + [
+        ("account", .string(name.account)),
         ("currency", name.currency.map { .string($0) }),
         ("expected_version", (expectedVersion ?? version).map { .number(String($0)) }),
       ], amounts: amounts)
@@ -155,7 +156,7 @@ struct AccountsOpen: OperatorCommand {
 
   func perform() async throws {
     try await operation.make(
-      "POST", "/v1/accounts",
+      "open_account",
       [("account", .string(name.account)), ("currency", name.currency.map { .string($0) })]
         + limits.fields(), amounts: limits.amounts)
   }

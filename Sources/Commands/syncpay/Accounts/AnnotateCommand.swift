@@ -29,7 +29,7 @@ struct AnnotateCommand: OperatorCommand {
 
   func perform() async throws {
     try await operation.make(
-      "POST", "/v1/operations/\(target.queryEncoded)/annotate",
-      [("metadata", try JSONDocument(metadata: metadata))])
+      "annotate",
+      [("operation", .string(target)), ("metadata", try JSONDocument(metadata: metadata))])
   }
 }

@@ -58,7 +58,7 @@ struct CurrenciesDefine: OperatorCommand {
 
   func perform() async throws {
     try await operation.make(
-      "POST", "/v1/currencies",
+      "define_currency",
       [("currency", .string(currency.uppercased())), ("decimals", .number(String(decimals)))])
   }
 }

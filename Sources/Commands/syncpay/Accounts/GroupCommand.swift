@@ -76,9 +76,10 @@ struct GroupCommand: OperatorCommand {
     guard stated == nil || operation.id ?? stated == stated else {
       throw ValidationError("--id differs from the file's transaction_id; specify only one.")
     }
+    // The node refuses any other type, as a field that is given twice.
+    let fields = (body.members ?? []).filter { $0 != .init(name: "type", value: "group") }
     try await operation.make(
-      "POST", "/v1/groups", (body.members ?? []).map { ($0.name, $0.value) }, id: stated,
-      amounts: amounts)
+      "group", fields.map { ($0.name, $0.value) }, id: stated, amounts: amounts)
   }
 
   private func payment(_ text: String) throws -> JSONDocument {

@@ -49,7 +49,7 @@ struct HoldCommand: OperatorCommand {
       ("reference", reference), ("balancing", balancing),
     ]
     try await operation.make(
-      "POST", "/v1/holds",
+      "hold",
       texts.map { ($0, $1.map(JSONDocument.string)) } + [
         force.field,
         ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
@@ -73,7 +73,10 @@ struct OriginalName: ParsableArguments {
     guard !original.isEmpty else { throw ValidationError("specify a transaction id.") }
   }
 
-  var field: (String, JSONDocument?) { ("member", member.map { .number(String($0)) }) }
+  /// Returns the fields that name it. `name` is `hold` or `payment`.
+  func fields(_ name: String) -> [(String, JSONDocument?)] {
+    [(name, .string(original)), ("member", member.map { .number(String($0)) })]
+  }
 }
 
 /// The texts of a capture, a void or a refund.
@@ -136,12 +139,11 @@ struct AdjustCommand: OperatorCommand {
   func perform() async throws {
     let fields: [(String, JSONDocument?)] = [
       force.field, ("expected_amount", expectedAmount.map { .string($0) }),
-      hold.field, ("amount", amount.map { .string($0) }),
+      ("amount", amount.map { .string($0) }),
       ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
     ]
     try await operation.make(
-      "POST", "/v1/holds/\(hold.original.queryEncoded)/adjust", fields + texts.fields(),
-      amounts: amounts, original: hold.original)
+      "adjust_hold", hold.fields("hold") + fields + texts.fields(), amounts: amounts)
   }
 }
 
@@ -170,13 +172,12 @@ struct CaptureCommand: OperatorCommand {
 
   func perform() async throws {
     try await operation.make(
-      "POST", "/v1/holds/\(hold.original.queryEncoded)/capture",
+      "capture",
       [
-        date.field, force.field, hold.field, ("amount", amount.map { .string($0) }),
+        date.field, force.field, ("amount", amount.map { .string($0) }),
         ("final", .bool(!notFinal)),
       ]
-        + texts.fields(),
-      amounts: amounts, original: hold.original)
+        + hold.fields("hold") + texts.fields(), amounts: amounts)
   }
 }
 
@@ -194,8 +195,7 @@ struct VoidCommand: OperatorCommand {
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
-    try await operation.make(
-      "POST", "/v1/holds/\(hold.original.queryEncoded)/void", [hold.field] + texts.fields())
+    try await operation.make("void", hold.fields("hold") + texts.fields())
   }
 }
 
@@ -221,11 +221,9 @@ struct RefundCommand: OperatorCommand {
 
   func perform() async throws {
     try await operation.make(
-      "POST", "/v1/payments/\(payment.original.queryEncoded)/refund",
-      [date.field, force.field, payment.field, ("amount", amount.map { .string($0) })]
-        + texts.fields(),
-      amounts: amounts,
-      original: payment.original)
+      "refund",
+      [date.field, force.field, ("amount", amount.map { .string($0) })] + payment.fields("payment")
+        + texts.fields(), amounts: amounts)
   }
 }
 

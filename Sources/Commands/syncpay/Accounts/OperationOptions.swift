@@ -25,43 +25,18 @@ struct OperationOptions: ParsableArguments {
   @Flag(help: "Show what would happen now, and change nothing.")
   var dryRun = false
 
-  /// Makes the operation with the fields that are not nil, and shows the response. `original` is
-  /// the hold or the payment that the path names.
+  /// Makes an operation of a type with the fields that are not nil, and shows the response.
   func make(
-    _ method: String, _ path: String, _ fields: [(String, JSONDocument?)], id stated: String? = nil,
-    amounts: AmountOptions? = nil, original: String? = nil
+    _ type: String, _ fields: [(String, JSONDocument?)], id stated: String? = nil,
+    amounts: AmountOptions? = nil
   ) async throws {
+    let body = JSONDocument(present: [("type", .string(type))] + fields)
     let typed = TypedFields(nodes: nodes, mark: amounts?.decimalMark)
-    let body = try await typed.checked(JSONDocument(present: fields), original: original)
-    try await nodes.operate(method, path, body, id: id ?? stated, isDry: dryRun)
+    try await nodes.make(typed.checked(body), id: id ?? stated, isDry: dryRun)
   }
 }
 
 extension NodeOptions {
-  /// Makes an operation, and shows the response.
-  func operate(
-    _ method: String, _ path: String, _ fields: JSONDocument, id given: String?,
-    isDry: Bool
-  ) async throws {
-    let id = given ?? TransactionID.random().text
-    let body = fields.setting(["transaction_id"], to: .string(id))
-    let request = NodeRequest(
-      method: method, path: path + (isDry ? "?dry_run=true" : ""),
-      body: Array(body.description.utf8))
-    await warnOfNewAccounts([body], at: path)
-    guard isDry else {
-      let decided = try await decide(request, id: id, isNew: given == nil, noun: "operation")
-      return show(operation: decided.answer.body ?? .null)
-    }
-    switch try await send(request, id: id).0 {
-    case .acknowledged(let answer): show(operation: answer.body ?? .null)
-    case .refused(let answer):
-      if format == .json { Terminal.line(answer.text.printable) }
-      throw CommandFailure(.refused, "it would be " + (await verdict(answer, of: request)))
-    case .undecided(let reason, _): throw CommandFailure(.unreachable, "no response: \(reason).")
-    }
-  }
-
   /// Shows the response about an operation.
   func show(operation answer: JSONDocument) {
     guard format == .table else { return Terminal.data(answer.description) }

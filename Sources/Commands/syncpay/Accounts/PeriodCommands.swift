@@ -167,7 +167,7 @@ struct PeriodClose: OperatorCommand {
 
   private func close(unchangedSince sequence: UInt64?) async throws {
     try await operation.make(
-      "POST", "/v1/periods/close",
+      "close_period",
       [
         ("through", .string(through.description)),
         ("unchanged_since", sequence.map { .number("\($0)") }),

@@ -4,7 +4,7 @@ import LedgerRecords
 import PaymentFiles
 import PlainText
 
-/// Reads the amounts of an operation as `syncpay pay` reads its own.
+/// Reads the amounts of an operation as the user has typed them.
 struct TypedFields {
   let nodes: NodeOptions
   let mark: DecimalMark?
@@ -23,9 +23,8 @@ struct TypedFields {
     }
   }
 
-  /// Returns the operation with amounts that are not ambiguous. `original` is the hold or the
-  /// payment that its path names.
-  func checked(_ operation: JSONDocument, original: String? = nil) async throws -> JSONDocument {
+  /// Returns the operation with amounts that are not ambiguous.
+  func checked(_ operation: JSONDocument) async throws -> JSONDocument {
     var checked = operation
     for case .string(let name)? in ["sender", "receiver", "account"].map({ operation[$0] }) {
       Self.warn(ofName: name)
@@ -45,7 +44,7 @@ struct TypedFields {
         let leg: JSONDocument? = operation["operations"]?.elements?.first {
           $0["amount"]?.text == RestAmount.word
         }
-        let (code, decimals) = try await currency(of: leg ?? operation, original: original)
+        let (code, decimals) = try await currency(of: leg ?? operation)
         do { number = try amount.number(in: code, decimals: decimals, mark: mark) } catch {
           throw CommandFailure(.usage, error.message + " Nothing was sent.")
         }
@@ -71,11 +70,9 @@ struct TypedFields {
   }
 
   /// Returns the currency of an operation's amounts, and its decimals if ISO 4217 does not have it.
-  private func currency(of operation: JSONDocument, original given: String?) async throws -> (
-    String, Int?
-  ) {
+  private func currency(of operation: JSONDocument) async throws -> (String, Int?) {
     var code = operation["currency"]?.text ?? Currency.usd.code
-    if let original = given ?? operation["hold"]?.text ?? operation["payment"]?.text {
+    if let original = operation["hold"]?.text ?? operation["payment"]?.text {
       code =
         try await nodes.read {
           try await Self.currency(of: original, member: operation["member"], $0)
@@ -96,15 +93,15 @@ struct TypedFields {
     let step =
       member?.integer.map { found?["operations"]?.elements?.dropFirst(max($0, 0)).first } ?? found
     if let code = step?["currency"]?.text { return code }
-    let trials: [JSONDocument] = [
-      ["type": "capture", "hold": .string(original)],
-      ["type": "refund", "payment": .string(original)],
-    ]
-    let list = JSONDocument.array(
-      trials.map { trial in member.map { trial.setting(["member"], to: $0) } ?? trial })
-    let answer = try await reader.answer(
-      .post("/v1/operations?dry_run=true", list), or: [400, 403, 404])
-    return answer.body?.elements?.compactMap { $0["currency"]?.text }.first
+    let lines: [OperationLine] = [("capture", "hold"), ("refund", "payment")].map { type, field in
+      OperationLine(
+        JSONDocument(present: [
+          ("type", .string(type)), (field, .string(original)), ("member", member),
+          ("transaction_id", .string(TransactionID.random().text)),
+        ]))
+    }
+    return try await reader.ledger.trials(of: lines, isBrief: false)
+      .compactMap { $0?.document["currency"]?.text }.first
   }
 }
 

@@ -12,14 +12,7 @@ extension NodeOptions {
     let view = await client.cluster(
       from: try addresses() + others, within: limit ?? timeoutDuration)
     if view.nodes.isEmpty, let denial = view.denial { throw CommandFailure(.refused, denial) }
-    guard view.foreign.isEmpty else {
-      let own = view.nodes.map(\.name)
-      let others = view.foreign.map(\.name)
-      throw CommandFailure(
-        .usage,
-        "the nodes belong to several clusters: \(own.first ?? "-") is in another one than"
-          + " \(others.joined(separator: ", ")).")
-    }
+    if let mixture = view.mixture { throw CommandFailure(.usage, mixture) }
     return view
   }
 
@@ -34,5 +27,16 @@ extension NodeOptions {
       view = try await reach(client, within: rounds.timeLeft)
     }
     return view
+  }
+}
+
+extension NodeOptions {
+  /// Runs `body` with a reader for the nodes.
+  func read<Result>(_ body: (Reader) async throws -> Result) async throws -> Result {
+    try await withClient { client in
+      let view = try await reach(client)
+      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
+      return try await body(Reader(client: client, nodes: view.nodes, timeout: timeoutDuration))
+    }
   }
 }

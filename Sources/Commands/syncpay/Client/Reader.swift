@@ -10,6 +10,8 @@ struct Reader: Sendable {
   var isPatient: Bool = false
   let silent = SilentNodes()
 
+  var ledger: LedgerClient { LedgerClient(client, seeds: nodes, isPinned: true, timeout: timeout) }
+
   /// Asks the nodes in turn until one gives a definite answer.
   ///
   /// - Throws: `CommandFailure`: refused, with the node's message, or unreachable.

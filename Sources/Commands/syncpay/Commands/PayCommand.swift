@@ -99,27 +99,8 @@ struct PayCommand: OperatorCommand {
     guard !amount.hasPrefix("-") else {
       throw ValidationError("the amount must be positive; to pay back, swap --from and --to.")
     }
-    // Only the cluster knows the decimals of another currency.
-    _ = try number(amount, decimals: isStandard ? nil : 3)
-  }
-
-  /// The amount that lets balancing decide.
-  private static let all = "all"
-
-  private var isStandard: Bool { currency.map { (try? Currency(iso4217: $0)) != nil } ?? true }
-
-  /// A typed amount as a JSON number.
-  private func number(_ typed: String, decimals: Int?) throws -> String {
-    if balancing != nil, typed == Self.all { return typed }
-    guard let amount = AmountText(Array(typed.utf8)) else {
-      throw ValidationError("--amount must be digits such as 150.75; it is '\(typed)'.")
-    }
-    do {
-      let number = try amount.number(
-        in: currency ?? Currency.usd.code, decimals: decimals, mark: decimalMark)
-      return String(decoding: number, as: UTF8.self)
-    } catch {
-      throw ValidationError(error.message)
+    guard AmountText(Array(amount.utf8)) != nil || balancing != nil && amount == "all" else {
+      throw ValidationError("--amount must be digits such as 150.75; it is '\(amount)'.")
     }
   }
 
@@ -136,53 +117,16 @@ struct PayCommand: OperatorCommand {
       return try await PayFile(path: file, options: fileOptions, reading: reading, nodes: nodes)
         .run()
     }
-    guard let sender, let receiver, let typed = amount else { return }
-    var decimals: Int?
-    // Mostly the decimals do not matter.
-    if (try? number(typed, decimals: nil)) == nil {
-      decimals = await nodes.currencies()[code: (currency ?? "").utf8]?.exponent
-    }
-    let amount = try number(typed, decimals: decimals)
-    for name in [sender, receiver] { TypedFields.warn(ofName: name) }
-    let order = PaymentOrder(
-      id: id ?? TransactionID.random().text, sender: sender, receiver: receiver, amount: amount,
-      currency: currency, reference: reference)
-    guard balancing == nil, metadata.isEmpty, date.date == nil, !force.force, !fileOptions.dryRun
-    else {
-      var body = order.body
-      if amount == Self.all { body = body.setting(["amount"], to: .string(amount)) }
-      return try await nodes.operate(
-        "POST", "/v1/payments",
-        JSONDocument(
-          present: (body.members ?? []).map { ($0.name, $0.value) } + [
-            ("balancing", balancing.map { .string($0.name) }),
-            ("metadata", try JSONDocument(metadata: metadata)), date.field, force.field,
-          ]), id: id, isDry: fileOptions.dryRun)
-    }
-    await nodes.warnOfNewAccounts([order.body], at: "/v1/payments")
-    let (answer, tries) = try await nodes.decide(
-      .post("/payment", order.body), id: order.id, isNew: id == nil, noun: "payment")
-    show(answer, order, tries: tries)
-  }
-
-  private func show(_ answer: Answer, _ order: PaymentOrder, tries: Int) {
-    guard nodes.format == .table else { return Terminal.line(answer.text.printable) }
-    let body = answer.body ?? .null
-    let event = body["event"]
-    let amount = body["amount"]?.text ?? order.amount
-    let currency = body["currency"]?.text ?? order.currency ?? ""
-    let (sender, receiver) = (order.sender, order.receiver)
-    let node = body["processed_by"]?.text ?? "a node"
-    let id = body["transaction_id"]?.text ?? order.id
-    Terminal.line("\(id)  \(sender) → \(receiver)  \(amount) \(currency)  by \(node)".printable)
-    var facts: [String] = []
-    if let sequence = event?["sequence"]?.text { facts.append("sequence \(sequence)") }
-    if let time = body["timestamp"]?.text { facts.append(TransactionsCommand.utc(time)) }
-    if event?["duplicate"]?.bool == true {
-      facts.append("it was recorded before; nothing was paid twice")
-    }
-    if tries > 1 { facts.append("\(tries) tries") }
-    if !facts.isEmpty { Terminal.line("  " + facts.joined(separator: ", ").printable) }
+    let texts: [(String, String?)] = [
+      ("type", "payment"), ("sender", sender), ("receiver", receiver), ("amount", amount),
+      ("currency", currency), ("reference", reference), ("balancing", balancing?.name),
+    ]
+    let body = JSONDocument(
+      present: texts.map { ($0, $1.map(JSONDocument.string)) } + [
+        ("metadata", try JSONDocument(metadata: metadata)), date.field, force.field,
+      ])
+    let typed = TypedFields(nodes: nodes, mark: decimalMark)
+    try await nodes.make(typed.checked(body), id: id, isDry: fileOptions.dryRun)
   }
 }
 

@@ -1,3 +1,4 @@
+import CommandKit
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
@@ -108,7 +109,7 @@ struct PayFile: Sendable {
         return try await FileCheck(&file, sender, purpose: .payment).findings
       }
     } catch let error where !(error is FileFault) {
-      failure = (error as? CommandFailure)?.message ?? "\(error)"
+      failure = CommandFailure(any: error).message
     }
     try file.rewind()
     try file.showDryRun(nodes.format, ledger: findings?.json)
@@ -184,15 +185,17 @@ struct PayFile: Sendable {
       var ahead: [ReadPayment]?
       var size: BatchSize = BatchSize()
       // The parts of a pipe keep their size, because each is checked as a whole.
-      let isSized: Bool = sender.sendsOperations && byteCount != nil
+      let isSized: Bool = sender.hasMetadata && byteCount != nil
       while true {
         // The outcomes are shown in the order of the file, so a slow batch holds up later ones.
         while sentCount - shownCount < requestsMax, tally.undecided == 0, fault == nil {
           let part = ahead.take() ?? Self.next(&file, isSized ? size : nil, &fault)
           guard !part.isEmpty else { break }
           if sentCount == 0 {
-            let bodies = part.lazy.compactMap { try? JSONDocument(parsing: $0.body) }
-            await nodes.warnOfNewAccounts(bodies, at: "/v1/payments")
+            let bodies = part.lazy.compactMap {
+              try? JSONDocument(parsing: $0.operation(hasMetadata: false))
+            }
+            await nodes.warnOfNewAccounts(bodies)
           }
           let (number, before) = (sentCount, readCount)
           (sentCount, readCount) = (sentCount + 1, readCount + part.count)
@@ -274,9 +277,7 @@ struct PayFile: Sendable {
   private func show(
     _ payments: [FilePayment], _ outcome: String, _ reason: String, _ tally: inout Tally
   ) {
-    let id = { (payment: FilePayment) in
-      (try? JSONDocument(parsing: payment.body))?["transaction_id"]?.text
-    }
+    let id = { (payment: FilePayment) in payment.operation.id.isEmpty ? nil : payment.operation.id }
     guard nodes.format == .json else {
       guard let first = payments.first, let last = payments.last else { return }
       let place =

@@ -56,13 +56,10 @@ struct ResendCommand: OperatorCommand {
     _ requests: [LostRequest], _ reader: Reader, _ counts: inout (applied: Int, repeated: Int)
   ) async throws {
     let batch: [FilePayment] = requests.map(\.payment)
-    let trial: [JSONDocument?] = try await IDDryRun(reader: reader).items(batch.map(\.body))
+    let trial = try await reader.ledger.trials(of: batch.map(\.operation), isBrief: false)
     let obstacles: [String?] = zip(requests, trial).map { $0.obstacle(in: $1) }
     let goodCount: Int = obstacles.prefix { $0 == nil }.count
-    var payer = BatchPayer(
-      client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
-    payer.sendsOperations = true
-    let (outcomes, refusal) = await payer.pay(Array(batch.prefix(goodCount)), startingAt: 0)
+    let (outcomes, refusal) = await reader.ledger.pay(Array(batch.prefix(goodCount)))
     var failure: CommandFailure? = refusal
     for (request, outcome) in zip(batch, outcomes) {
       switch outcome {
@@ -98,7 +95,7 @@ struct ResendCommand: OperatorCommand {
       .split(separator: 0x0a, omittingEmptySubsequences: false)
     for (number, line) in zip(1..., lines) where line.contains(where: { $0 > 0x20 }) {
       guard let request = try? JSONDocument(parsing: Array(line)),
-        let id = request["transaction_id"]?.text, let type = request["type"]?.text
+        request["transaction_id"]?.text != nil, let type = request["type"]?.text
       else {
         throw FileFault(
           file: file,
@@ -116,7 +113,7 @@ struct ResendCommand: OperatorCommand {
         last = (barrier, 0)
       }
       last.byteCount += line.count
-      batches[batches.count - 1].append(LostRequest(request, id: id, line: number))
+      batches[batches.count - 1].append(LostRequest(request, line: number))
     }
     return batches
   }
@@ -128,19 +125,18 @@ private struct LostRequest {
   /// For each leg, the amount that its balancing is to take, or null.
   let expected: [JSONDocument]
 
-  init(_ request: JSONDocument, id: String, line: Int) {
+  init(_ request: JSONDocument, line: Int) {
     let name: String = OperationRequest.expectedName.description
     let body = JSONDocument.object((request.members ?? []).filter { $0.name != name })
-    payment = FilePayment(line: line, body: Array(body.description.utf8), id: Array(id.utf8))
+    payment = FilePayment(line: line, operation: OperationLine(body))
     expected = request[name]?.elements ?? []
   }
 
   /// Says why the request must not be sent, given the result of its dry run.
-  func obstacle(in trial: JSONDocument?) -> String? {
-    guard let trial, trial["status"] == "applied" else {
-      return "would fail: \(trial?.reason ?? "no response")"
-    }
-    guard trial["duplicate"]?.bool != true else { return nil }
+  func obstacle(in item: BatchItem?) -> String? {
+    guard let item, item.isApplied else { return "would fail: \(item?.reason ?? "no response")" }
+    guard !item.isDuplicate, !expected.isEmpty else { return nil }
+    let trial: JSONDocument = item.document
     for (leg, wanted) in zip(trial["operations"]?.elements ?? [trial], expected) {
       guard let wanted = wanted.text, leg["amount"]?.text != wanted else { continue }
       return "would take \(leg["amount"]?.text ?? "an unknown amount") instead of "
@@ -151,5 +147,5 @@ private struct LostRequest {
 }
 
 extension FilePayment {
-  fileprivate var place: String { "line \(line) (\(ReportText.safe(id)))" }
+  fileprivate var place: String { "line \(line) (\(operation.id.printable))" }
 }

@@ -20,21 +20,21 @@ extension DemoStage {
           + "\(report.acknowledged.count) acknowledged payments are in its log, and \(twice) "
           + "are there twice")
       if let example = lost.sorted().first { narrator.say("lost, for example: \(example)") }
-      let amounts = listed.map { MoneySum($0.amount) }
+      let amounts = listed.map { ExactAmount($0.amount) }
       let sum = amounts.compactMap { $0 }.reduce(.zero, +)
       let balance = try await balance(load.sender, at: file)
       narrator.check(
-        balance == -sum && amounts.allSatisfy { $0 != nil },
+        balance + sum == .zero && amounts.allSatisfy { $0 != nil },
         "\(file.name): the balance of \(load.sender) is \(balance), which matches its "
           + ReportText.count(listed.count, "payment"))
     }
   }
 
   /// An account's balance at a node, all currencies added; zero if it has none.
-  func balance(_ account: String, at file: NodeFile) async throws -> MoneySum {
+  func balance(_ account: String, at file: NodeFile) async throws -> ExactAmount {
     try await reader(file).ledger(account: account)
       .filter { $0.account == account }
-      .compactMap { MoneySum($0.balance) }.reduce(.zero, +)
+      .compactMap { ExactAmount($0.balance) }.reduce(.zero, +)
   }
 
   /// Checks that payments without an answer have a definite outcome, by asking for their ids.
@@ -99,16 +99,16 @@ struct LedgerTotals: Equatable, Sendable {
     }
   }
 
-  let balances: [Key: MoneySum]
+  let balances: [Key: ExactAmount]
   /// Number of rows whose balance is not a number, or that appear twice.
   let faults: Int
 
   init(_ rows: [LedgerRow]) {
-    var balances: [Key: MoneySum] = [:]
+    var balances: [Key: ExactAmount] = [:]
     var faults = 0
     for row in rows {
       let key = Key(currency: row.currency, account: row.account)
-      guard let balance = MoneySum(row.balance), balances[key] == nil else {
+      guard let balance = ExactAmount(row.balance), balances[key] == nil else {
         faults += 1
         continue
       }
@@ -118,7 +118,7 @@ struct LedgerTotals: Equatable, Sendable {
     self.faults = faults
   }
 
-  private var sumsByCurrency: [(currency: String, sum: MoneySum)] {
+  private var sumsByCurrency: [(currency: String, sum: ExactAmount)] {
     Dictionary(grouping: balances, by: \.key.currency)
       .map { ($0.key, $0.value.map(\.value).reduce(.zero, +)) }
       .sorted { $0.0 < $1.0 }

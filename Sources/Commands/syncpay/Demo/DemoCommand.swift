@@ -1,3 +1,4 @@
+import LedgerRecords
 import TerminalKit
 import SyncpayClient
 import ArgumentParser
@@ -152,17 +153,34 @@ struct DemoStage: Sendable {
     return result
   }
 
-  /// Sends one payment and prints the result. Returns the answer if the payment was acknowledged.
-  func pay(
-    _ order: PaymentOrder, to nodes: [NodeAddress], _ narrator: Narrator
-  ) async -> JSONDocument? {
-    let payer = Payer(client: client, nodes: nodes, policy: RetryPolicy())
-    switch await payer.pay(order).0 {
-    case .acknowledged(let answer): return answer.body
-    case .refused(let answer): narrator.check(false, "refused: \(answer.sentence)")
-    case .undecided(let reason, _): narrator.check(false, "no definite response: \(reason)")
+  /// Returns a client that uses only these nodes.
+  func ledger(_ nodes: [NodeAddress]) -> LedgerClient {
+    LedgerClient(client, seeds: nodes, isPinned: true, timeout: .seconds(30))
+  }
+
+  /// Sends one payment to the predecessor's route. Returns the response if it was acknowledged.
+  func pay(_ order: DemoOrder, to nodes: [NodeAddress], _ narrator: Narrator) async -> JSONDocument?
+  {
+    do {
+      return try await ledger(nodes).read(.post("/payment", order.body)) { $0.body }
+    } catch {
+      narrator.check(false, "the payment failed: \(error)")
+      return nil
     }
-    return nil
+  }
+}
+
+/// A payment of a demo, with the fields that the predecessor's API has.
+struct DemoOrder: Sendable {
+  let id: String = TransactionID.random().text
+  let sender, receiver: String
+  let amount: ExactAmount
+
+  var body: JSONDocument {
+    [
+      "transaction_id": .string(id), "sender": .string(sender), "receiver": .string(receiver),
+      "amount": .number(amount.description),
+    ]
   }
 }
 

@@ -45,6 +45,9 @@ struct DemoLive: OperatorCommand {
       let reports = try await cluster.waitUntilReady(
         launched, needsLeader: true, client: client, within: .seconds(30))
       var shop = DemoShop(client, cluster.addresses)
+      let rule: JSONDocument = ["key": "clock.tolerance_us", "value": "100000"]
+      _ = try await OperatorClient(client: client, nodes: cluster.addresses, timeout: .seconds(10))
+        .send(.post("/v1/policy", rule))
       await shop.open()
       let leader = reports.first(where: \.isLeader)?.address ?? cluster.addresses[0]
       Terminal.line("The console: \(leader.url)/console")
@@ -67,46 +70,39 @@ private struct DemoShop {
   ].map { "customers/\($0)/wallet" }
   private static let goods = ["Coffee", "Teapot", "Notebook", "Lamp", "Socks", "Headphones"]
 
-  private let payer: Payer
-  private let nodeCount: Int
+  /// For each node, a client that tries it first.
+  private let clients: [LedgerClient]
   private var count = 0
   /// Orders whose money is held, the oldest first.
   private var heldOrders: [String] = []
 
-  init(_ client: NodeClient, _ nodes: [NodeAddress]) {
-    payer = Payer(client: client, nodes: nodes, policy: RetryPolicy())
-    nodeCount = nodes.count
+  init(_ http: NodeClient, _ nodes: [NodeAddress]) {
+    clients = nodes.indices.map {
+      LedgerClient(
+        http, seeds: Array(nodes[$0...] + nodes[..<$0]), isPinned: true, timeout: .seconds(10))
+    }
   }
 
-  private func send(_ id: String, _ path: String, _ body: JSONDocument) async -> Bool {
-    let request = NodeRequest.post(path, body.setting(["transaction_id"], to: .string(id)))
-    let result = await payer.send(request, id: id, startingAt: count % nodeCount).0
-    return if case .acknowledged = result { true } else { false }
+  @discardableResult
+  private func send(_ id: String, _ operation: LedgerOperation) async -> Bool {
+    (try? await clients[count % clients.count].send(operation.with(id: id))) != nil
   }
 
-  private func payment(_ sender: String, _ receiver: String, cents: Int, _ reference: String)
-    -> JSONDocument
+  private func topUp(_ id: String, of customer: String, by euros: Int64, _ reference: String) async
   {
-    [
-      "sender": .string(sender), "receiver": .string(receiver), "currency": "EUR",
-      "amount": .string("\(cents / 100).\(cents / 10 % 10)\(cents % 10)"),
-      "reference": .string(reference),
-    ]
+    let amount = ExactAmount(integerLiteral: euros)
+    await send(
+      id, .payment(amount, currency: "EUR", from: "bank", to: customer, reference: reference))
   }
 
   func open() async {
-    let rule: JSONDocument = ["key": "clock.tolerance_us", "value": "100000"]
-    _ = await payer.send(.post("/v1/policy", rule), id: "rule")
-    for (name, floor) in [("bank", "unlimited"), ("shop/sales", "-100"), ("shop/fees", "0")] {
-      let account: JSONDocument = [
-        "account": .string(name), "currency": "EUR", "floor": .string(floor),
-      ]
-      _ = await send("open-\(name)", "/v1/accounts", account)
+    await send("open-bank", .openAccount("bank", currency: "EUR", floor: .unlimited))
+    for (name, floor): (String, ExactAmount) in [("shop/sales", -100), ("shop/fees", 0)] {
+      await send("open-\(name)", .openAccount(name, currency: "EUR", floor: .amount(floor)))
     }
     for (number, name) in Self.customers.enumerated() {
-      let account: JSONDocument = ["account": .string(name), "currency": "EUR", "floor": "0"]
-      _ = await send("open-\(number)", "/v1/accounts", account)
-      _ = await send("gift-\(number)", "/v1/payments", payment("bank", name, cents: 9000, "Gift"))
+      await send("open-\(number)", .openAccount(name, currency: "EUR", floor: .amount(0)))
+      await topUp("gift-\(number)", of: name, by: 90, "Gift")
     }
   }
 
@@ -114,13 +110,13 @@ private struct DemoShop {
   mutating func serve() async throws {
     count += 1
     let customer = Self.customers.randomElement() ?? ""
-    let good = Self.goods.randomElement() ?? ""
-    let order = payment(customer, "shop/sales", cents: .random(in: 250...4500), good)
-    if await send("order-\(count)", "/v1/holds", order.setting(["timeout_seconds"], to: "600")) {
+    let order: LedgerOperation = .hold(
+      ExactAmount(units: .random(in: 250...4500), decimals: 2), currency: "EUR", from: customer,
+      to: "shop/sales", timeoutSeconds: 600, reference: Self.goods.randomElement())
+    if await send("order-\(count)", order) {
       heldOrders.append("order-\(count)")
     } else {
-      let money = payment("bank", customer, cents: 5000 * .random(in: 2...6), "Top-up")
-      _ = await send("top-up-\(count)", "/v1/payments", money)
+      await topUp("top-up-\(count)", of: customer, by: 50 * .random(in: 2...6), "Top-up")
     }
     if heldOrders.count > 40 { await finish(heldOrders.removeFirst()) }
     try await Task.sleep(for: .milliseconds(Int.random(in: 10...150)))
@@ -128,17 +124,14 @@ private struct DemoShop {
 
   private func finish(_ order: String) async {
     guard Int.random(in: 0..<10) > 0 else {
-      _ = await send("cancel-\(count)", "/v1/holds/\(order)/void", [:])
+      await send("cancel-\(count)", .void(order))
       return
     }
-    let members: [JSONDocument] = [
-      ["type": "capture", "hold": .string(order)],
-      payment("shop/sales", "shop/fees", cents: 25, "Fee").setting(["type"], to: "payment"),
-    ]
-    _ = await send("sale-\(count)", "/v1/groups", ["operations": .array(members)])
+    let fee: LedgerOperation = .payment(
+      "0.25", currency: "EUR", from: "shop/sales", to: "shop/fees", reference: "Fee")
+    await send("sale-\(count)", .group([.capture(order), fee]))
     if Int.random(in: 0..<12) == 0 {
-      let refund: JSONDocument = ["member": "0", "reference": "Returned"]
-      _ = await send("return-\(count)", "/v1/payments/sale-\(count)/refund", refund)
+      await send("return-\(count)", .refund("sale-\(count)", member: 0, reference: "Returned"))
     }
   }
 }

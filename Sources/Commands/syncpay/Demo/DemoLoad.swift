@@ -6,8 +6,6 @@ import PlainText
 
 /// A demo's load: a fixed number of payments, each sent until it has a definite answer.
 struct DemoLoad: Sendable {
-  private static let policy = RetryPolicy(total: .seconds(30), attempt: .seconds(5))
-
   let generator: LoadGenerator
   private let clients: Int
   private let payments: Int
@@ -25,27 +23,28 @@ struct DemoLoad: Sendable {
   }
 
   /// Payment number n. Its amount is a function of n, so that the total is known in advance.
-  func order(_ number: Int) -> PaymentOrder {
-    PaymentOrder(
-      id: TransactionID.random().text, sender: sender,
+  func order(_ number: Int) -> DemoOrder {
+    DemoOrder(
+      sender: sender,
       receiver: receivers[number % receivers.count],
-      amount: MoneySum(cents: Self.cents(number)).description)
+      amount: ExactAmount(units: Int128(Self.cents(number)), decimals: 2))
   }
 
   static func cents(_ number: Int) -> Int { 1 + number * 37 % 50_000 }
 
   /// Makes the payments. Call it once.
   func run(with client: NodeClient) async throws -> (LoadReport, LoadFigures) {
-    let payer = Payer(client: client, nodes: nodes, policy: Self.policy)
+    let ledger = LedgerClient(client, seeds: nodes, isPinned: true, timeout: .seconds(30))
     let parts = try await generator.run { client in
       var report = LoadReport()
       await client.loop { number in
         let (order, first) = (order(number), (client.number + number / clients) % nodes.count)
-        let (result, tries) = await payer.pay(order, startingAt: first)
+        let line = OperationLine(order.body.setting(["type"], to: "payment"))
+        let sent = await ledger.deliver([line], BatchOptions(hasEntries: false), startingAt: first)
         if number.isMultiple(of: 100) {
           Terminal.progress("\(generator.ended) of \(payments) payments …")
         }
-        return report.add(order, result, tries: tries) ? 1 : 0
+        return report.add(order, sent.deliveries[0]) ? 1 : 0
       }
       return report
     }
@@ -57,7 +56,7 @@ struct DemoLoad: Sendable {
 /// What became of the payments of a load.
 struct LoadReport: Sendable {
   /// Ids and amounts of the acknowledged payments.
-  var acknowledged: [String: String] = [:]
+  var acknowledged: [String: ExactAmount] = [:]
   /// The messages of the refusals.
   var refused: [String] = []
   /// Ids of the payments without a definite answer, each with the last reason.
@@ -73,19 +72,21 @@ struct LoadReport: Sendable {
   }
 
   /// Returns whether the payment was acknowledged.
-  mutating func add(_ order: PaymentOrder, _ result: PaymentResult, tries: Int) -> Bool {
-    retries += tries - 1
-    switch result {
-    case .acknowledged: acknowledged[order.id] = order.amount
-    case .refused(let answer): refused.append(answer.sentence)
-    case .undecided(let reason, _): undecided[order.id] = reason
+  mutating func add(_ order: DemoOrder, _ delivery: Delivery<BatchItem>) -> Bool {
+    retries += delivery.attempts.failureCount
+    switch delivery.result {
+    case .success(let item) where item.isApplied: acknowledged[order.id] = order.amount
+    case .success(let item): refused.append(item.reason)
+    case .failure(.inDoubt(_, let cause)), .failure(.unavailable(let cause)):
+      undecided[order.id] = cause
+    case .failure(let error): refused.append(error.description)
     }
     return acknowledged[order.id] != nil
   }
 
   /// The sum of the acknowledged amounts.
-  var total: MoneySum {
-    acknowledged.values.compactMap { MoneySum($0) }.reduce(.zero, +)
+  var total: ExactAmount {
+    acknowledged.values.reduce(.zero, +)
   }
 
   /// One line with the counts and the times, which include the retries.

@@ -21,16 +21,16 @@ struct DemoPayment: OperatorCommand {
     try await DemoStage.with(options) { stage, narrator in
       narrator.begin("Make a payment of 150.75, and then read it from every node.")
       let accounts = DemoAccounts()
-      let order = PaymentOrder(
-        id: TransactionID.random().text, sender: accounts.sender, receiver: accounts.receiver,
-        amount: "150.75", reference: "demo")
+      let order = DemoOrder(
+        sender: accounts.sender, receiver: accounts.receiver,
+        amount: "150.75")
       let answer = await stage.pay(order, to: stage.cluster.addresses, narrator)
       guard let answer else { return }
       narrator.check(
         answer["transaction_id"]?.text == order.id,
         "\(order.id) acknowledged by \(answer["processed_by"]?.text ?? "-")")
       narrator.check(
-        answer["amount"]?.text.flatMap { MoneySum($0) } == MoneySum("150.75"),
+        answer["amount"]?.text.flatMap { ExactAmount($0) } == ExactAmount("150.75"),
         "the amount came back as \(answer["amount"]?.text ?? "-")")
       try await stage.checkStands(order, narrator)
     }
@@ -63,8 +63,8 @@ struct DemoFollower: OperatorCommand {
         narrator.begin(
           "Make a payment through \(follower.name), while \(leader.name) is the leader.")
         let accounts = DemoAccounts()
-        let order = PaymentOrder(
-          id: TransactionID.random().text, sender: accounts.sender, receiver: accounts.receiver,
+        let order = DemoOrder(
+          sender: accounts.sender, receiver: accounts.receiver,
           amount: "42.00")
         guard let answer = await stage.pay(order, to: [follower.address], narrator) else {
           continue
@@ -92,8 +92,8 @@ struct DemoAccounts: Sendable {
 
 extension DemoStage {
   /// Checks that every node lists a payment once and has the expected balance.
-  func checkStands(_ order: PaymentOrder, _ narrator: Narrator) async throws {
-    let expected = MoneySum(order.amount)
+  func checkStands(_ order: DemoOrder, _ narrator: Narrator) async throws {
+    let expected = order.amount
     _ = await caughtUp(cluster.files)
     for file in cluster.files {
       let listed = try await listed(account: order.sender, at: file)
@@ -151,7 +151,8 @@ struct DemoStress: OperatorCommand {
         "\(report.acknowledged.count) of \(ReportText.count(payments, "payment")) acknowledged")
       let cents = (0..<payments).reduce(0) { $0 + DemoLoad.cents($1) }
       narrator.check(
-        report.total == MoneySum(cents: cents), "together \(report.total), as planned")
+        report.total == ExactAmount(units: Int128(cents), decimals: 2),
+        "together \(report.total), as planned")
       narrator.begin("Every node has each payment exactly once, and the correct balances.")
       narrator.check(await stage.caughtUp(stage.cluster.files), "the nodes agree on the index")
       try await stage.checkNothingLost(

@@ -164,22 +164,20 @@ struct DemoQuick: OperatorCommand {
     let files = stage.cluster.files
     let count = max(files.count, 3)
     for file in (0..<count).map({ files[$0 % files.count] }) {
-      let order = PaymentOrder(
-        id: TransactionID.random().text, sender: "alice", receiver: "bob", amount: "0.1")
+      let order = DemoOrder(sender: "alice", receiver: "bob", amount: "0.1")
       guard let answer = await stage.pay(order, to: [file.address], narrator) else { continue }
       let node = answer["processed_by"]?.text ?? "-"
       narrator.check(
         node == file.name, "alice pays bob 0.1 through \(file.name), processed by \(node)")
     }
     let balance = try await stage.balance("bob", at: files[0])
-    let expected = MoneySum(cents: 10 * count)
+    let expected = ExactAmount(units: Int128(10 * count), decimals: 2)
     narrator.check(balance == expected, "bob has \(balance), and should have exactly \(expected)")
   }
 
   private func retrySixTimes(_ stage: DemoStage, _ narrator: Narrator) async throws {
     narrator.begin("Retries are safe: a payment that is sent six times is applied once.")
-    let order = PaymentOrder(
-      id: TransactionID.random().text, sender: "carol", receiver: "dave", amount: "150.75")
+    let order = DemoOrder(sender: "carol", receiver: "dave", amount: "150.75")
     var sequences: Set<String> = []
     for number in 0..<6 {
       let file = stage.cluster.files[number % stage.cluster.files.count]

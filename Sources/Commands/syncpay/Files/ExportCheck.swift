@@ -35,7 +35,7 @@ struct ExportCheck: Sendable {
     let named = places.compactMap { origin, rows -> ReadPayment? in
       if case .id(let id) = origin { payments[rows[0]].with(id: id) } else { nil }
     }
-    let findings = try await IDDryRun(reader: reader).findings(of: named)
+    let findings = try await reader.ledger.findings(of: named)
     for (payment, finding) in zip(named, findings) {
       if case .other = finding { continue }
       places[.id(payment.id)] = nil
@@ -47,7 +47,7 @@ struct ExportCheck: Sendable {
   /// those very operations, such as captures and refunds.
   func made(among reused: [Int], in payments: [ReadPayment]) async throws -> [Int] {
     // An export has a date for each row, also if its payment had no value date.
-    let findings = try await IDDryRun(reader: reader).findings(
+    let findings = try await reader.ledger.findings(
       of: reused.map { payments[$0].undated })
     var undated: Set<Int> = []
     for case (let place, .same(.made)) in zip(reused, findings) { undated.insert(place) }

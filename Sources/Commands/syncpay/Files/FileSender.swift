@@ -1,3 +1,4 @@
+import CommandKit
 import TerminalKit
 import SyncpayClient
 import Books
@@ -14,7 +15,9 @@ struct FileSender: Sendable {
   private let isProposal: Bool
   /// Whether the parts must still be checked for IBANs with wrong check digits.
   private var checksIBANs: Bool
-  private var payer: BatchPayer
+  private let ledger: LedgerClient
+  /// Whether the rows may be more than plain payments, and so take a node longer.
+  let hasMetadata: Bool
   /// The outcomes that are known without sending, keyed by the row's position in the file.
   private var decided: [Int: FileOutcome] = [:]
 
@@ -25,11 +28,8 @@ struct FileSender: Sendable {
     hasDates = file.hasDates
     isProposal = file.options.isProposal
     checksIBANs = !options.allowInvalidIBANs
-    payer = BatchPayer(
-      client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
-    // A list of plain payments has no dates, metadata or groups.
-    payer.sendsOperations =
-      hasDates || file.options.isHistory || file.isCreditTransfer || isProposal
+    ledger = reader.ledger
+    hasMetadata = hasDates || file.options.isHistory || file.isCreditTransfer || isProposal
     guard !file.isPipe else { return }
     if checksIBANs, file.survey.hasInvalidIBAN {
       try file.rewind()
@@ -64,9 +64,6 @@ struct FileSender: Sendable {
         + " no account yet. Correct it, or pass --allow-invalid-ibans.")
   }
 
-  /// Whether the sender sends operations, which take a node longer than plain payments.
-  var sendsOperations: Bool { payer.sendsOperations }
-
   /// Returns the outcomes of the payments that need not be sent, by their places in a part. `rows`
   /// are their positions in the file.
   func decided(in part: [ReadPayment], rows: [Int]) async throws -> [Int: FileOutcome] {
@@ -85,13 +82,8 @@ struct FileSender: Sendable {
   func pay(
     _ part: [ReadPayment], rows: [Int], startingAt first: Int = 0
   ) async -> (payments: [FilePayment], outcomes: [FileOutcome], refusal: CommandFailure?) {
-    var payer: BatchPayer = payer
-    if part.contains(where: { $0.day != nil }) { payer.sendsOperations = true }
-    var payments = part.indices.map { place in
-      FilePayment(
-        line: part[place].line,
-        body: payer.sendsOperations ? part[place].operation(hasMetadata: true) : part[place].body,
-        id: part[place].id)
+    var payments: [FilePayment] = part.map {
+      FilePayment(line: $0.line, operation: $0.operationLine(hasMetadata: hasMetadata))
     }
     do {
       for (place, outcome) in try await decided(in: part, rows: rows) {
@@ -99,13 +91,13 @@ struct FileSender: Sendable {
       }
     } catch {
       let failure: CommandFailure =
-        (error as? FileFault).map { CommandFailure(.usage, $0.message) } ?? error as? CommandFailure
-        ?? CommandFailure(.unreachable, "\(error)")
+        (error as? FileFault).map { CommandFailure(.usage, $0.message) }
+        ?? CommandFailure(any: error)
       return (
         payments, part.map { _ in .undecided(reason: failure.message, mayBeMade: false) }, failure
       )
     }
-    var (outcomes, refusal) = await payer.pay(payments, startingAt: first)
+    var (outcomes, refusal) = await ledger.pay(payments, startingAt: first)
     guard ExportCheck.concerns(part) else { return (payments, explained(outcomes), refusal) }
     let reused = part.indices.filter {
       if case .refused(_, isIDReused: true) = outcomes[$0] { true } else { false }
@@ -114,7 +106,7 @@ struct FileSender: Sendable {
       for place in try await ExportCheck(reader: reader).made(among: reused, in: part) {
         outcomes[place] = .made(isRepeated: true)
       }
-    } catch { refusal = refusal ?? error as? CommandFailure }
+    } catch { refusal = refusal ?? CommandFailure(any: error) }
     return (payments, explained(outcomes), refusal)
   }
 

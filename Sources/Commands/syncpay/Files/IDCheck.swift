@@ -1,5 +1,6 @@
 import LedgerRecords
 import PaymentFiles
+import SyncpayClient
 
 /// Asks the cluster about the ids that a prefix is about to give.
 ///
@@ -36,7 +37,7 @@ struct IDCheck: Sendable {
         last = number
         askedCount += 1
       }
-      let found: [IDDryRun.Finding] = try await IDDryRun(reader: reader).findings(
+      let found: [IDFinding] = try await reader.ledger.findings(
         of: wanted.map(\.payment))
       for ((payment, isOwn), finding) in zip(wanted, found) where finding.isKnown {
         isInUse = true

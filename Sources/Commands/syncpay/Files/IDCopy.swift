@@ -1,3 +1,4 @@
+import SyncpayClient
 import TerminalKit
 import Glibc
 import LedgerRecords
@@ -51,7 +52,7 @@ struct IDCopy {
     if access(proposal, F_OK) == 0 {
       var proposed = try PaymentFile(onHost: try HostInput(proposal).input, options.ofCopy)
       let first: [ReadPayment] = try proposed.next(countMax: IDCheck.probeCount)
-      guard try await !IDDryRun(reader: reader).findings(of: first).contains(where: \.isKnown)
+      guard try await !reader.ledger.findings(of: first).contains(where: \.isKnown)
       else {
         throw Self.exists(proposal)
       }

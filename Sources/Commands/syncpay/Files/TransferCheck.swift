@@ -14,7 +14,7 @@ struct TransferCheck {
   /// all stems together.
   private static let beyondCount = (each: 256, all: 65_536)
 
-  private let trial: IDDryRun
+  private let reader: Reader
   /// The payments that were made in another form, by their place in the file.
   private(set) var decided: [Int: FileOutcome] = [:]
   /// The stems that the file has more than once, and how often.
@@ -34,7 +34,7 @@ struct TransferCheck {
   /// Checks a file and rewinds it. Throws if it must not be paid.
   init(_ file: inout PaymentFile, allowsChanges: Bool, asking reader: Reader) async throws {
     self.allowsChanges = allowsChanges
-    trial = IDDryRun(reader: reader)
+    self.reader = reader
     var count = 0
     while case let part = try file.next(countMax: 4000), !part.isEmpty {
       try await check(part, after: count)
@@ -56,7 +56,7 @@ struct TransferCheck {
   /// Throws if a file with this `MsgId` was paid, but had other payments. If none of the ids is the
   /// same, only a search shows that, and a client without `read:events` cannot know it.
   private func requireNewMessage() async throws {
-    if !firstNew.isEmpty { try await trial.reader.waitForIndex() }
+    if !firstNew.isEmpty { try await reader.waitForIndex() }
     for payment in firstNew.values.sorted(by: { $0.line < $1.line }) {
       var isPaid: Bool = !decided.isEmpty
       var cursor: String?
@@ -66,7 +66,7 @@ struct TransferCheck {
           ("account", NameText.trimmed(payment[.sender])), ("status", "applied"), ("limit", "1"),
           ("cursor", cursor),
         ]
-        let page: Answer = try await trial.reader.answer("/v1/operations", query, or: [400, 403])
+        let page: Answer = try await reader.answer("/v1/operations", query, or: [400, 403])
         isPaid = isPaid || page.body?["operations"]?.elements?.isEmpty == false
         cursor = try TransactionPage(page.body ?? .null).cursor(after: cursor)
       } while cursor != nil && !isPaid
@@ -75,7 +75,7 @@ struct TransferCheck {
   }
 
   private func known(_ payments: [ReadPayment]) async throws -> [ReadPayment] {
-    let findings = try await trial.findings(of: payments)
+    let findings = try await reader.ledger.findings(of: payments)
     return zip(payments, findings).filter(\.1.isKnown).map(\.0)
   }
 
@@ -83,9 +83,9 @@ struct TransferCheck {
     var others = [Int]()
     var seconds = [String: ReadPayment]()
     var respelled = [[UInt8]: ReadPayment]()
-    for (place, finding) in try await trial.findings(
-      part.map { $0.operation(hasMetadata: true) }
-    ).enumerated() {
+    for (place, finding) in try await reader.ledger.findings(of: part, hasMetadata: true)
+      .enumerated()
+    {
       guard let transfer = part[place].transfer else { continue }
       if transfer.place > 1 { repeatedStemCounts[transfer.stem] = transfer.place }
       if case .other = finding { others.append(place) }
@@ -115,8 +115,9 @@ struct TransferCheck {
   {
     var digests: [String?] = [nil] + otherDigests
     while !others.isEmpty, let digest = digests.popLast() {
-      let forms = others.map { part[$0].with(fileDigest: digest).operation(hasMetadata: true) }
-      for case (let place, .same(let outcome)) in zip(others, try await trial.findings(forms)) {
+      let forms = others.map { part[$0].with(fileDigest: digest) }
+      let findings: [IDFinding] = try await reader.ledger.findings(of: forms, hasMetadata: true)
+      for case (let place, .same(let outcome)) in zip(others, findings) {
         decided[count + place] = outcome
       }
       others.removeAll { decided[count + $0] != nil }
@@ -128,10 +129,9 @@ struct TransferCheck {
     }
     // Also try the forms in which release 1.2.0 and feature levels below 4 record the payment.
     for isEarlier in [true, false] where !others.isEmpty {
-      let forms = others.map {
-        (isEarlier ? part[$0].earlier : part[$0]).operation(hasMetadata: false)
-      }
-      for case (let place, .same(let outcome)) in zip(others, try await trial.findings(forms)) {
+      let forms = others.map { isEarlier ? part[$0].earlier : part[$0] }
+      let findings: [IDFinding] = try await reader.ledger.findings(of: forms)
+      for case (let place, .same(let outcome)) in zip(others, findings) {
         decided[count + place] = outcome
         if !isEarlierChecked { try await requireNotOlder(part[place]) }
         isEarlierChecked = true
@@ -148,7 +148,7 @@ struct TransferCheck {
   /// Returns the digest of the file from which the payment with this id was made.
   private func fileDigest(of payment: ReadPayment) async throws -> String? {
     let path: String = "/v1/operations/" + payment[.transactionID].queryEncoded
-    let record: JSONDocument? = try await trial.reader.answer(path, [], or: [403, 404]).body
+    let record: JSONDocument? = try await reader.answer(path, [], or: [403, 404]).body
     return record?["metadata"]?[CreditTransfer.digestKey]?.text
   }
 
@@ -163,7 +163,7 @@ struct TransferCheck {
   /// must then be a different one.
   private func requireNotOlder(_ payment: ReadPayment) async throws {
     let path = "/transactions/" + payment[.transactionID].queryEncoded
-    let record = try await trial.reader.answer(
+    let record = try await reader.answer(
       path, [("consistency", "linearizable")], or: [400, 403, 404]
     ).body
     guard let time = record?["timestamp"]?.nanoseconds, let day = payment.transfer?.day else {

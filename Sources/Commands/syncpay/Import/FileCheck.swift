@@ -128,13 +128,10 @@ final class FileCheck {
   private static func verdicts(on part: FileRows.Part, _ sender: FileSender, triesForce: Bool)
     async throws -> [Verdict]
   {
-    let trial = IDDryRun(reader: sender.reader)
     var payments: [ReadPayment] = part.payments
     func ask(_ places: some Collection<Int>) async throws -> [Verdict] {
-      let bodies: [[UInt8]] = places.map {
-        payments[$0].operation(hasMetadata: sender.sendsOperations)
-      }
-      return try await trial.items(bodies, isBrief: true).map(verdict)
+      let lines = places.map { payments[$0].operationLine(hasMetadata: sender.hasMetadata) }
+      return try await sender.reader.ledger.trials(of: lines, isBrief: true).map(verdict)
     }
     var verdicts: [Verdict] = try await ask(payments.indices)
     var reused: [Int] { verdicts.indices.filter { verdicts[$0].code == OutcomeCode.idReused.name } }
@@ -160,11 +157,11 @@ final class FileCheck {
     return verdicts
   }
 
-  private static func verdict(_ item: JSONDocument?) -> Verdict {
-    guard let item, let code = item["code"]?.text else {
+  private static func verdict(_ item: BatchItem?) -> Verdict {
+    guard let item, case let code = item.code else {
       return .problem(code: "unchecked", reason: "the node cannot make a dry run of this row")
     }
-    if item["duplicate"]?.bool == true {
+    if item.isDuplicate {
       return code == OutcomeCode.applied.name
         ? .made
         : .problem(
@@ -172,7 +169,7 @@ final class FileCheck {
           reason: "an earlier rejection has used up the id, so give the row a new id")
     }
     guard let known = OutcomeCode(name: code) else {
-      return .problem(code: code, reason: item["error"]?.text ?? code)
+      return .problem(code: code, reason: item.document["error"]?.text ?? code)
     }
     switch known {
     case .applied: return .new
@@ -182,7 +179,8 @@ final class FileCheck {
     case .idReused:
       return .problem(code: code, reason: "the ledger already has this id with other contents")
     case .periodClosed: return .problem(code: code, reason: "the day is closed")
-    default: return .problem(code: code, reason: item["error"]?.text ?? Rejection(known).reason)
+    default:
+      return .problem(code: code, reason: item.document["error"]?.text ?? Rejection(known).reason)
     }
   }
 

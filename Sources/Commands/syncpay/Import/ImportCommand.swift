@@ -195,10 +195,10 @@ struct ImportCommand: OperatorCommand {
     else { return }
     payment.isForced = true
     payment = payment.with(id: TransactionID.random().bytes)
-    let item: JSONDocument? = try await IDDryRun(reader: reader).items([
-      payment.operation(hasMetadata: false)
-    ])[0]
-    guard let item, item["http_status"]?.integer == 403 else { return }
+    let line: OperationLine = payment.operationLine(hasMetadata: false)
+    guard let item = try await reader.ledger.trials(of: [line], isBrief: true)[0],
+      item.errorStatus == 403
+    else { return }
     throw CommandFailure(
       .refused, "line \(payment.line) cannot be sent with --force: \(item.reason). No row was sent."
     )

@@ -1,3 +1,4 @@
+import CommandKit
 import TerminalKit
 import SyncpayClient
 import Books
@@ -28,23 +29,21 @@ struct ImportSender {
     let reader: Reader = sender.reader
     for start in stride(from: 0, to: accounts.count, by: 500) {
       let part: ArraySlice<AccountKey> = accounts[start...].prefix(500)
-      // A later run finds the accounts themselves, so it needs no stable ids.
-      let ids: [String] = part.map { _ in TransactionID.random().text }
-      let bodies: [[UInt8]] = zip(part, ids).map { key, id in
-        let body: JSONDocument = [
-          "type": "open_account", "transaction_id": .string(id), "account": .string(key.text),
-          "currency": .string(key.currency.code),
-        ]
-        return Array(body.description.utf8)
+      let openings: [OperationLine] = part.map { key in
+        // A later run finds the accounts themselves, so it needs no stable ids.
+        OperationLine([
+          "type": "open_account", "transaction_id": .string(TransactionID.random().text),
+          "account": .string(key.text), "currency": .string(key.currency.code),
+        ])
       }
-      var reasons: [String?] = []
-      if isDry {
-        reasons = try await IDDryRun(reader: reader).items(bodies, isBrief: true).map {
-          $0?["status"] == "applied" ? nil : $0?.reason
-        }
-      } else {
-        reasons = try await send(
-          zip(bodies, ids).map { FilePayment(line: 0, body: $0, id: Array($1.utf8)) })
+      let (deliveries, failure) = await reader.ledger.deliver(
+        openings, BatchOptions(isDry: isDry, hasEntries: false))
+      if let failure {
+        throw CommandFailure(
+          CommandFailure(failure).reason, "the accounts were not all opened: \(failure)")
+      }
+      let reasons: [String?] = deliveries.map {
+        $0.item?.isApplied == true ? nil : $0.item?.reason ?? "no node takes the request"
       }
       let failed: [(key: AccountKey, reason: String)] = zip(part, reasons).compactMap {
         key, reason in
@@ -55,25 +54,6 @@ struct ImportSender {
       if let (key, reason) = failed.first(where: { existing[$0.key] == nil }) {
         throw CommandFailure(
           .refused, "the account '\(key.text)' cannot be opened: \(reason). No row was sent.")
-      }
-    }
-  }
-
-  /// Returns why each operation was not applied.
-  private func send(_ operations: [FilePayment]) async throws(CommandFailure) -> [String?] {
-    let reader: Reader = sender.reader
-    var payer = BatchPayer(
-      client: reader.client, nodes: reader.nodes, policy: RetryPolicy(total: reader.timeout))
-    payer.sendsOperations = true
-    let (outcomes, refusal) = await payer.pay(operations, startingAt: 0)
-    if let refusal { throw refusal }
-    return try outcomes.map { outcome throws(CommandFailure) in
-      switch outcome {
-      case .made: return nil
-      case .refused(let reason, _), .rejected(let reason): return reason
-      case .undecided(let reason, _):
-        throw CommandFailure(
-          .unreachable, "the accounts were not all opened: \(reason). Run the same command again.")
       }
     }
   }

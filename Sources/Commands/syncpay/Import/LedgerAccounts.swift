@@ -87,11 +87,12 @@ struct LedgerAccounts {
       "sender": .string(name), "receiver": .string(sender.text),
       "amount": .string(Amount.text(minorUnits: 1, currency: sender.currency)),
       "currency": .string(sender.currency.code), "type": "payment",
+      "transaction_id": .string(TransactionID.random().text),
     ]
-    let item: JSONDocument? = try await IDDryRun(reader: reader)
-      .items([Array(trial.description.utf8)], isBrief: true)[0]
-    let code: String? = item?["code"]?.text
-    let isStrict: Bool = code == OutcomeCode.unknownAccount.name || item?["status"] == "error"
+    let item: BatchItem? = try await reader.ledger.trials(
+      of: [OperationLine(trial)], isBrief: true)[0]
+    let code: String? = item?.code
+    let isStrict: Bool = code == OutcomeCode.unknownAccount.name || item?.errorStatus != nil
     if isStrict { policy.set(.accountsOpen, to: 0) }
     if isStrict || code == OutcomeCode.insufficientFunds.name { policy.set(.overdraft, to: 0) }
     return policy

@@ -1,3 +1,4 @@
+import LedgerRecords
 import TerminalKit
 import SyncpayClient
 import Bytes
@@ -40,42 +41,54 @@ struct FailoverBenchmark: Sendable {
 
   func run() async throws -> BenchSection {
     try await withEventLoops { group in
-      try await BenchCluster.running(settings.nodes, on: group) { try await measure($0, on: group) }
+      try await BenchCluster.running(settings.nodes, on: group) { nodes in
+        try await NodeClient.with(connectionsPerNode: settings.clients + 1, tls: nodes.tlsFiles) {
+          try await measure(nodes, with: $0, on: group)
+        }
+      }
     }
   }
 
   private func measure(
-    _ nodes: BenchCluster, on group: MultiThreadedEventLoopGroup
+    _ nodes: BenchCluster, with http: NodeClient, on group: MultiThreadedEventLoopGroup
   ) async throws -> BenchSection {
     let load = LoadGenerator(
       clients: settings.clients, pause: .milliseconds(Self.pauseMilliseconds))
-    async let slowest = load.run { turns in
-      var client = client(of: nodes, turns.number, on: group)
-      defer { client.close() }
+    async let paying: [Void] = load.run { turns in
+      let client: LedgerClient = Self.client(of: nodes, http)
       try await turns.loop { _ in
-        try await client.pay()
+        try await Self.pay(with: client, startingAt: turns.number)
         return 1
       }
-      return client.slowest
     }
-    let kills = try await killLeaders(of: nodes, load, on: group)
+    let kills = try await killLeaders(of: nodes, load, with: http, on: group)
     load.stop()
-    let story = try await slowest.max { $0.took < $1.took }?.story ?? ""
+    _ = try await paying
     let states = try await NodeState.settled(nodes.addresses, on: group)
     let acknowledged = kills.reduce(load.ended) { $0 + $1.paymentCount }
-    return section(kills, acknowledged: acknowledged, slowest: story, states)
+    return section(kills, acknowledged: acknowledged, states)
   }
 
-  private func client(
-    of nodes: BenchCluster, _ number: Int, on group: any EventLoopGroup
-  ) -> RetryingClient {
-    RetryingClient(
-      of: nodes.addresses, position: number % nodes.addresses.count, workload, on: group.next())
+  private static func client(of nodes: BenchCluster, _ http: NodeClient) -> LedgerClient {
+    LedgerClient(http, seeds: nodes.addresses, isPinned: true, timeout: .seconds(60))
+  }
+
+  /// Makes a new payment, and returns when it is acknowledged.
+  private static func pay(with client: LedgerClient, startingAt first: Int) async throws {
+    let order = OperationLine([
+      "type": "payment", "transaction_id": .string(TransactionID.random().text),
+      "sender": .string("payer\(first)"), "receiver": "shop", "amount": "1",
+    ])
+    let sent = await client.deliver([order], BatchOptions(hasEntries: false), startingAt: first)
+    guard case .success(let item) = sent.deliveries[0].result, item.isApplied else {
+      throw CommandFailure(.refused, "A payment was not applied: \(sent.deliveries[0].result)")
+    }
   }
 
   /// Repeats: kill the leader, measure, restart the node, wait until it has caught up.
   private func killLeaders(
-    of nodes: BenchCluster, _ load: LoadGenerator, on group: MultiThreadedEventLoopGroup
+    of nodes: BenchCluster, _ load: LoadGenerator, with http: NodeClient,
+    on group: MultiThreadedEventLoopGroup
   ) async throws -> [FailoverTimes] {
     var random = SeededGenerator(seed: settings.shared.seed)
     var times: [FailoverTimes] = []
@@ -96,7 +109,7 @@ struct FailoverBenchmark: Sendable {
         // The followers still commit the first batches without the leader's disk.
         try await nodes.waitForSuccessor(of: leader, on: group)
       }
-      let next = try await firstPayment(nodes, without: leader, on: group)
+      let next = try await firstPayment(nodes, without: leader, with: http)
       switch settings.cause {
       case .stopped: try await nodes.end(leader)
       case .killed, .paused: await nodes.kill(leader)
@@ -135,14 +148,12 @@ struct FailoverBenchmark: Sendable {
   /// Sends one new payment to each remaining node after the leader was killed. Returns the time of
   /// the first acknowledgement.
   private func firstPayment(
-    _ nodes: BenchCluster, without leader: Int, on group: MultiThreadedEventLoopGroup
+    _ nodes: BenchCluster, without leader: Int, with http: NodeClient
   ) async throws -> ContinuousClock.Instant {
     try await withThrowingTaskGroup(of: ContinuousClock.Instant.self) { tasks in
       for position in nodes.addresses.indices where position != leader {
         tasks.addTask {
-          var client = client(of: nodes, position, on: group)
-          try await client.pay()
-          client.close()
+          try await Self.pay(with: Self.client(of: nodes, http), startingAt: position)
           return .now
         }
       }
@@ -156,7 +167,7 @@ struct FailoverBenchmark: Sendable {
   }
 
   private func section(
-    _ times: [FailoverTimes], acknowledged: Int, slowest: String, _ states: [NodeState]
+    _ times: [FailoverTimes], acknowledged: Int, _ states: [NodeState]
   ) -> BenchSection {
     var section = BenchSection(
       name: "failover",
@@ -177,7 +188,6 @@ struct FailoverBenchmark: Sendable {
         + "Second row: the longest time that any client of the load, including those of the killed "
         + "node, had no acknowledgement. Third row: from the start of the lost node until it had "
         + "applied what the other nodes had by then.",
-      "The slowest payment: \(slowest).",
       "Each time to the next payment, ms: "
         + times.map { "\(scaled($0.nextPayment.seconds * 1e3, decimals: 0))" }
         .joined(separator: " "),

@@ -104,6 +104,12 @@ struct BenchCluster: Sendable {
     return cluster
   }
 
+  /// The authority of the nodes' certificates, if they have any.
+  var tlsFiles: ClientTLSFiles {
+    let path: String = cluster.directory + "/ca.crt"
+    return ClientTLSFiles(authorities: Files.mayExist(path) ? path : nil)
+  }
+
   /// Gives a principal rules and an API key. Precondition: the plan checks keys.
   func admit(_ key: APIKeyText, rules: [String]) async throws {
     let changes: [JSONDocument] = [
