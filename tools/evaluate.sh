@@ -5,8 +5,8 @@
 set -euo pipefail
 
 caller=$PWD
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 root=$PWD
 
 # without_service PACKAGE...: installs packages whose services must not start.

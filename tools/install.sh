@@ -20,8 +20,8 @@ fi
 # Before setup.sh changes the directory.
 target=$(realpath -ms -- "$prefix/bin")
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 
 # Before the build, which takes long.
 if ! mkdir -p "$target" 2>/dev/null || [ ! -w "$target" ]; then

@@ -4,8 +4,8 @@
 # The last three skip the files in .ci/unlinted. Installs what is missing.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 
 environment=.build/lint
 

@@ -14,8 +14,8 @@ esac
 # Before setup.sh changes the directory.
 output=${1:+$(realpath -m -- "$1")}
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 output=${output:-$PWD/.build/packages}
 command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev || fail "missing: dpkg-dev"
 programs=(syncpayd syncpay syncpay-audit)
@@ -40,11 +40,11 @@ for program in "${programs[@]}"; do
 done
 # The tests also package the quick build, which uses the system's SQLite.
 [[ $("$BIN/syncpayd" --version) == *' build]'* ]] || tools/checks/check_portable.sh "$root"/usr/bin/*
-PATH=$root/usr/bin:$PATH SYNCPAY_COMMANDS=${programs[*]} tools/manual.sh "$root/usr/share" >/dev/null
+PATH=$root/usr/bin:$PATH SYNCPAY_COMMANDS=${programs[*]} tools/releasing/manual.sh "$root/usr/share" >/dev/null
 install -Dm644 -t "$root/etc/syncpay" configs/debian/syncpayd.json
 install -Dm644 -t "$root/lib/systemd/system" configs/systemd/*
 install -Dm644 -t "$root/usr/share/syncpay" configs/prometheus/{alerts.yml,dashboard.json}
-tools/notices.sh >"$docs/NOTICES"
+tools/releasing/notices.sh >"$docs/NOTICES"
 
 name=syncpay-$version-linux-$(uname -m)
 mkdir "$work/$name"

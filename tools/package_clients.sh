@@ -13,8 +13,8 @@ esac
 # Before requirements.sh changes the directory.
 output=${1:+$(realpath -m -- "$1")}
 
-# shellcheck source=tools/requirements.sh
-source "$(dirname "${BASH_SOURCE[0]}")/requirements.sh"
+# shellcheck source=tools/building/requirements.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/requirements.sh"
 output=${output:-$PWD/.build/packages}
 require wheels
 version=$(project_version)

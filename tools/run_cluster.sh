@@ -15,8 +15,8 @@ case $mode in
   *) usage >&2 && exit 64 ;;
 esac
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 use_programs quick
 
 started=no

@@ -25,8 +25,8 @@ for check in "$@"; do
 done
 [ $# -gt 0 ] || set -- "${all[@]}"
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/building/setup.sh"
 
 logs=.build/slow
 mkdir -p "$logs"
@@ -49,7 +49,7 @@ simulate() {
 }
 
 upgrade() {
-  SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/upgrade_test.sh "$(basename data/released/*.txt .txt)"
+  SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/checks/upgrade_test.sh "$(basename data/released/*.txt .txt)"
 }
 
 run_group() {

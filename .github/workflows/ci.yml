@@ -19,5 +19,5 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: .build
-          key: build-swift-6.3-${{ hashFiles('Package.swift', 'tools/*.sh', 'tools/boringssl.h') }}
+          key: build-swift-6.3-${{ hashFiles('Package.swift', 'tools/*.sh', 'tools/building/*') }}
       - run: git config --global --add safe.directory "$PWD" && .ci/run

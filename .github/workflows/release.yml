@@ -18,7 +18,7 @@ jobs:
         with: {persist-credentials: false}
       - id: version
         run: |
-          source tools/common.sh
+          source tools/building/common.sh
           echo "number=$(project_version)" >>"$GITHUB_OUTPUT"
           if [ "$GITHUB_EVENT_NAME" = push ] && [ "$GITHUB_REF_NAME" != "v$(project_version)" ]; then
             fail "the tag is $GITHUB_REF_NAME, but the source has the version $(project_version)"
@@ -57,7 +57,7 @@ jobs:
               git config --global --add safe.directory /source
               tools/test.sh --optimized
               tools/package.sh /files'
-      - run: tools/release.sh image "$RUNNER_TEMP/files"
+      - run: tools/releasing/release.sh image "$RUNNER_TEMP/files"
       - uses: actions/upload-artifact@v7
         with: {name: "${{ matrix.runner }}", path: "${{ runner.temp }}/files/syncpay*", overwrite: true}
   # Collects the files, and tries each way of publishing without publishing anything.
@@ -77,13 +77,13 @@ jobs:
         with: {name: ubuntu-24.04, path: files}
       - env: {IMAGES: "${{ vars.PUBLISH_IMAGE == 'true' && env.REGISTRY || '' }}"}
         run: |
-          tools/release.sh chart files "$IMAGES"
+          tools/releasing/release.sh chart files "$IMAGES"
           cd files && sha256sum syncpay* >SHA256SUMS
       - run: pipx run twine check --strict files/*.whl
       # Without --force, a dry run fails for a version that is already published.
       - run: npm publish --dry-run --force ./files/syncpay-node-*.tgz
-      - run: tools/release.sh push-image files localhost:5000/rehearsal
-      - run: tools/release.sh push-chart files localhost:5000/rehearsal
+      - run: tools/releasing/release.sh push-image files localhost:5000/rehearsal
+      - run: tools/releasing/release.sh push-chart files localhost:5000/rehearsal
       - uses: actions/upload-artifact@v7
         with: {name: files, path: files, overwrite: true}
   release:
@@ -144,7 +144,7 @@ jobs:
       - env: {TOKEN: "${{ github.token }}"}
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          tools/release.sh push-image files "$REGISTRY"
+          tools/releasing/release.sh push-image files "$REGISTRY"
   # Without the image, the chart would name one that does not exist.
   chart:
     needs: image
@@ -160,4 +160,4 @@ jobs:
       - env: {TOKEN: "${{ github.token }}"}
         run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          tools/release.sh push-chart files "$REGISTRY"
+          tools/releasing/release.sh push-chart files "$REGISTRY"

@@ -15,7 +15,9 @@ def script(path, text):
 
 
 def test_slow_checks_share_one_build_and_continue_after_a_failure(tmp_path):
-    script(tmp_path / "tools/setup.sh", f"cd {tmp_path}; build_kind() {{ echo BUILD $1; }}")
+    script(
+        tmp_path / "tools/building/setup.sh", f"cd {tmp_path}; build_kind() {{ echo BUILD $1; }}"
+    )
     script(tmp_path / "tools/checks/test_clients.sh", "echo with $SYNCPAY_BIN")
     # Only the first of the group's two commands fails.
     script(tmp_path / ".build/release/syncpay-sim", '[ "$1" = clocks ] || exit 7')
@@ -66,7 +68,7 @@ def test_a_skip_without_an_allowed_reason_fails_in_ci(tmp_path):
 
 
 def test_the_notices_have_the_version_and_the_licence_of_each_dependency():
-    notices = run(ROOT / "tools/notices.sh")
+    notices = run(ROOT / "tools/releasing/notices.sh")
     pins = json.loads((ROOT / "Package.resolved").read_text())["pins"]
     assert pins and "\nSwift version " in notices and "\nLZ4 1." in notices
     for pin in pins:

@@ -104,7 +104,7 @@ def test_postgresql_does_the_work_of_checkouts():
 @pytest.mark.slow
 def test_the_capacity_is_measured():
     words = "--bin", BIN, "--rates=50", "--seconds=1", "--segment-bytes=1000000"
-    rows = run(sys.executable, ROOT / "tools/capacity.py", *words).splitlines()[-2:]
+    rows = run(sys.executable, ROOT / "tools/checks/capacity.py", *words).splitlines()[-2:]
     payments, checkouts = ([*map(int, row.split("|")[2:7])] for row in rows)
     log, footers, ids, results, index = payments
     assert log > 200 and 4 < footers < 100 and 8 <= ids < 16 and 8 < results < 100 and index > 8
@@ -113,7 +113,7 @@ def test_the_capacity_is_measured():
 
 @pytest.mark.slow
 def test_the_growth_is_measured():
-    words = sys.executable, ROOT / "tools/growth.py", "--bin", BIN, "--scale=1000"
+    words = sys.executable, ROOT / "tools/checks/growth.py", "--bin", BIN, "--scale=1000"
     said = run(*words, "history", "--events=12000", "--restore-at=12000")
     segments, total = map(int, re.search(r"(\d+) sealed segments in (\d+) bytes", said).groups())
     assert 0 < total <= 300 * segments and said.count("first payment after") == 2

@@ -123,7 +123,9 @@ def test_go_get_fetches_the_module_once_it_is_named_and_tagged(tmp_path):
     git = "git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@example.com"
     run(*git, "init")
     run(*git, "add", ".")
-    tag = run(repository / "tools/name_go_module.sh", "https://github.com/owner/syncpay.git")
+    tag = run(
+        repository / "tools/releasing/name_go_module.sh", "https://github.com/owner/syncpay.git"
+    )
     [tag] = re.findall(r"^tools/go/v[\d.]+$", tag, re.MULTILINE)
     run(*git, "commit", "-am", "Name the module")
     run(*git, "tag", tag)

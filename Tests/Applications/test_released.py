@@ -69,7 +69,7 @@ def broken_names(old, new):
 
 @pytest.mark.parametrize("language", ["python", "typescript", "go"])
 def test_the_public_names_of_a_client_stay(language):
-    """tools/add_release.sh sets SYNCPAY_WRITE_RELEASE."""
+    """tools/releasing/add_release.sh sets SYNCPAY_WRITE_RELEASE."""
     offered = set(client_names(language))
     if path := os.environ.get("SYNCPAY_WRITE_RELEASE"):
         Path(f"{path}.{language}-api").write_text("".join(f"{line}\n" for line in sorted(offered)))

@@ -10,7 +10,7 @@ import yaml
 from Applications.conftest import ENVIRONMENT, OFFLINE, ROOT, eventually, free_address, run
 
 VERSION = tomllib.loads((ROOT / "tools/python/pyproject.toml").read_text())["project"]["version"]
-RELEASE = ROOT / "tools/release.sh"
+RELEASE = ROOT / "tools/releasing/release.sh"
 JOBS = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]
 
 

@@ -195,7 +195,7 @@ extension EndToEnd {
         #expect(copied.hasPaid(0, before: count), "\(copied)")
         // The second implementation of the packed form means the same payments.
         if let python = SecondReader.python {
-          let tool = SecondReader.repository + "/tools/pay_batches.py"
+          let tool = SecondReader.repository + "/tools/checks/pay_batches.py"
           let packed = try run(
             python, [tool, "http://127.0.0.1:\(cluster.nodes[1].httpPort)", file])
           #expect(packed.status == 0, "\(packed.errors)")

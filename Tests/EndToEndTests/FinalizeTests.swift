@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension EndToEnd {
-  /// The feature level of real clusters. `tools/upgrade_test.sh` mixes real versions.
+  /// The feature level of real clusters. `tools/checks/upgrade_test.sh` mixes real versions.
   @Suite struct Finalize {
     private func syncpay(_ arguments: String..., at node: TestNode) throws -> CommandResult {
       try run("syncpay", arguments + ["--node", "http://127.0.0.1:\(node.httpPort)"])

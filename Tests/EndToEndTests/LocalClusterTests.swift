@@ -130,7 +130,7 @@ extension EndToEnd {
       let said = try lines(
         """
         cp \(SecondReader.repository)/tools/install.sh .
-        echo 'echo $target; exit' >setup.sh
+        mkdir building; echo 'echo $target; exit' >building/setup.sh
         printf '#!/bin/sh\\necho 1000\\n' >id; chmod +x id
         env -u HOME PATH=$top:$PATH ./install.sh
         unset HOME; echo ~/.local/bin

@@ -19,7 +19,7 @@ extension EndToEnd {
     @Test func `every command has a man page and completion scripts`() throws {
       let folder = FileManager.default.temporaryDirectory.path + "/syncpay-manual-\(UUID())"
       defer { try? FileManager.default.removeItem(atPath: folder) }
-      let written = try bash(#""$1" "$2""#, [Self.tools + "/manual.sh", folder])
+      let written = try bash(#""$1" "$2""#, [Self.tools + "/releasing/manual.sh", folder])
       try #require(written.status == 0, "\(written)")
       for command in ["syncpay", "syncpay-audit", "syncpay-bench", "syncpay-sim", "syncpayd"] {
         let section = command == "syncpayd" ? 8 : 1
@@ -39,11 +39,13 @@ extension EndToEnd {
       }
     }
 
-    @Test(arguments: ["checks/chaos.py", "manual.py", "read_segment.py", "verify_evidence.py"])
+    @Test(arguments: [
+      "checks/chaos.py", "releasing/manual.py", "read_segment.py", "verify_evidence.py",
+    ])
     func `a Python tool has help, and ends quietly when its output is closed`(name: String) throws {
       let tool = "\(Self.tools)/\(name)"
       let help = try bash(#""$1" --help"#, [tool])
-      let usage = "usage: " + name.replacing("checks/", with: "")
+      let usage = "usage: " + name.split(separator: "/").suffix(1).joined()
       #expect(help.status == 0 && help.output.hasPrefix(usage), "\(help)")
       // The reader of the pipe has ended before the tool starts.
       let closed = try bash(#"exec 3> >(:); wait $!; "$1" --help >&3"#, [tool])

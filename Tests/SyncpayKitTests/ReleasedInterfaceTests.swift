@@ -43,7 +43,7 @@ import Testing
     return lines
   }
 
-  /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`.
+  /// `tools/releasing/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`.
   @Test(arguments: [("SyncpayKit", "api"), ("SyncpayClient", "client-api")])
   func `every declaration of the last release is there, or mentioned in Upgrading`(
     module: String, ending: String

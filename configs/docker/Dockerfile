@@ -8,7 +8,7 @@ ARG PROGRAMS=build
 FROM ${BUILDER} AS build
 COPY . /source
 RUN /source/tools/install.sh /out && strip /out/bin/* \
- && mkdir -p /out/share/doc/syncpay && /source/tools/notices.sh >/out/share/doc/syncpay/NOTICES
+ && mkdir -p /out/share/doc/syncpay && /source/tools/releasing/notices.sh >/out/share/doc/syncpay/NOTICES
 
 FROM ${PROGRAMS} AS programs
 

@@ -5,8 +5,8 @@
 # name built programs.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 if [ "$(id -u)" -ne 0 ]; then
   say "chaos.sh needs root for network namespaces, mounts and separate clocks. Nothing was run."
   exit 3

@@ -12,8 +12,8 @@ export SWIFT_BACKTRACE=enable=no
 # Freed buffers are reused soon, because the buffers of a batch are large.
 export ASAN_OPTIONS=quarantine_size_mb=16:malloc_context_size=8
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
 all=(segment records peer-frame http-body evidence format-1 payment-file results claims zone-file statement bucket)
 wanted=("${1:-all}")
@@ -37,7 +37,7 @@ write_package() {
 build_fuzzer() {
   local flags=("-sanitize=fuzzer,address" -assert-config Debug) bin
   say "Building the fuzzer; the first time takes a quarter of an hour."
-  CC=$root/tools/clang.sh build -c release --package-path "$package" --product Fuzz "${common[@]}" \
+  CC=$root/tools/building/clang.sh build -c release --package-path "$package" --product Fuzz "${common[@]}" \
     "${flags[@]/#/-Xswiftc=}" -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend"
   bin=$(swift build -c release --package-path "$package" --show-bin-path)
   # The library has libFuzzer's entry points, and libFuzzer has `main`.

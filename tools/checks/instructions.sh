@@ -7,8 +7,8 @@
 # SYNCPAY_BIN may name a directory with syncpay-bench; otherwise it is built.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
 events=65536
 batch=8192

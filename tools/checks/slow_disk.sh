@@ -3,7 +3,7 @@
 # tools/checks/slow_disk.py describes how. Needs root.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 use_programs release syncpayd syncpay-bench
 exec python3 "$(dirname "${BASH_SOURCE[0]}")/slow_disk.py" --bin "$BIN" "$@"

@@ -7,8 +7,8 @@
 # SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 require applications languages wheels store segments
 use_programs quick syncpayd syncpay syncpay-audit syncpayd-wrong-clock
 environment=$PWD/.build/applications

@@ -3,8 +3,8 @@
 # those of Python's hashlib. Checks correctness only: times under an emulator mean nothing.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
 install_system_packages arm || {
   skip "qemu-user or the libraries for aarch64 cannot be installed"

@@ -4,8 +4,8 @@
 # in one process. Installs the clients that are missing. SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 use_programs quick syncpayd
 
 missing=()

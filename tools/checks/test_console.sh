@@ -3,8 +3,8 @@
 # SYNCPAY_BIN may name built programs. SYNCPAY_PICTURES may name a directory for pictures of all views.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 require console
 use_programs quick syncpayd syncpay syncpayd-wrong-clock
 environment=$PWD/.build/console

@@ -4,8 +4,8 @@
 set -euo pipefail
 
 package=$(realpath -e -- "$1")
-# shellcheck source=tools/common.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
+# shellcheck source=tools/building/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/common.sh"
 [ "$(id -u)" -eq 0 ] || fail "test_debian_13.sh needs root"
 { command -v debootstrap && command -v ip; } >/dev/null || install_packages debootstrap iproute2
 

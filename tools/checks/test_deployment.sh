@@ -5,8 +5,8 @@
 # SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 require deployment
 home=$PWD/.build/deployment
 

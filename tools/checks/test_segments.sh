@@ -5,8 +5,8 @@
 # then sets the size of the log, such as 20000000. SYNCPAY_BIN may name built programs.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
 environment=$PWD/.build/segments tests=Tests/Segments/test_segments.py
 if [ "${1:-}" = --spark ]; then

@@ -3,8 +3,8 @@
 # conda-forge. It needs the quick build with its tests, which tools/test.sh makes.
 set -euo pipefail
 
-# shellcheck source=tools/requirements.sh
-source "$(dirname "${BASH_SOURCE[0]}")/../requirements.sh"
+# shellcheck source=tools/building/requirements.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/requirements.sh"
 require sqlite
 export SYNCPAY_BIN=$PWD/.build/quick
 [ -x "$SYNCPAY_BIN/syncpayPackageTests.xctest" ] || fail "run tools/test.sh first"

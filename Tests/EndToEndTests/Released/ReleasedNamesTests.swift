@@ -4,7 +4,7 @@ import Testing
 extension EndToEnd {
   /// A program that was written against the last release keeps working.
   @Suite struct ReleasedNames {
-    /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE` to the path of the new release's files,
+    /// `tools/releasing/add_release.sh` sets `SYNCPAY_WRITE_RELEASE` to the path of the new release's files,
     /// without their endings.
     @Test func `every name of the last release is offered, or mentioned in Upgrading`() async throws
     {

@@ -19,7 +19,7 @@ extension EndToEnd {
       try await check(archive)
     }
 
-    /// `tools/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`, and keeps the archive.
+    /// `tools/releasing/add_release.sh` sets `SYNCPAY_WRITE_RELEASE`, and keeps the archive.
     @Test func `the data that this version would release passes the same check`() async throws {
       let kept = ProcessInfo.processInfo.environment["SYNCPAY_WRITE_RELEASE"]
       let archive = (kept ?? NSTemporaryDirectory() + "syncpay-release-\(UUID())") + ".tar.gz"

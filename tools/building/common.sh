@@ -2,7 +2,7 @@
 # Functions of the scripts that need no Swift. Source it; it changes to the project's directory.
 set -euo pipefail
 
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 say() { printf '%s\n' "$*" >&2; }
 fail() {

@@ -2,7 +2,7 @@
 # What each check needs besides Swift. Source it, and call 'require GROUP...'.
 set -euo pipefail
 
-# shellcheck source=tools/common.sh
+# shellcheck source=tools/building/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 # The Debian packages of each group, as PROBE:PACKAGE. The probe is a command or a pattern of paths,

@@ -2,7 +2,7 @@
 # Prints the exact versions and the licences of the libraries in the programs of this checkout.
 # This is the record of what a package was built from, whether or not Package.resolved is committed.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 [[ -d .build/checkouts && -e Package.resolved ]] || swift package resolve >&2
 

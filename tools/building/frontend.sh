@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stands between swiftc and the compiler in every build but the debug one, to give each module its
-# options. SwiftPM has no way to do that for dependencies. tools/setup.sh sets SYNCPAY_FRONTEND to the
+# options. SwiftPM has no way to do that for dependencies. tools/building/setup.sh sets SYNCPAY_FRONTEND to the
 # compiler, and SYNCPAY_SOURCES to the directory of our modules. SwiftPM does not notice a change of
 # this file: a module gets its new options when it is next compiled.
 set -euo pipefail
@@ -42,7 +42,7 @@ is_optimized() {
   # All but the tests, the libraries that read options or start processes, and those that are linked
   # but hardly called. No payment passes through their compiled code.
   case $module in
-    *Tests | ArgumentParser | ArgumentParserToolInfo | Subprocess | SystemPackage | \
+    *Tests | ArgumentParser | ArgumentParserToolInfo | Configuration | Subprocess | SystemPackage | \
       ServiceLifecycle | NIOHTTP2 | NIOHPACK | NIOSOCKS | NIOHTTPCompression | NIOEmbedded | \
       Algorithms | AsyncAlgorithms | OrderedCollections | CryptoExtras) return 1 ;;
   esac

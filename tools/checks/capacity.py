@@ -185,7 +185,7 @@ def derived(programs: Path, load: Load, per_segment: int) -> list[float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bin", type=Path, default=Path(__file__).parents[1] / ".build/release")
+    parser.add_argument("--bin", type=Path, default=Path(__file__).parents[2] / ".build/release")
     parser.add_argument("--rates", type=float, nargs="+", default=[10, 100, 1000])
     parser.add_argument("--seconds", type=float, default=60, help="at each rate")
     parser.add_argument("--segment-bytes", type=int, default=SEGMENT_BYTES)

@@ -6,7 +6,7 @@
 # SYNCPAY_OLD_BIN and SYNCPAY_NEW_BIN may name directories with programs that are built already.
 set -euo pipefail
 
-tools=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+tools=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 if [ $# -eq 0 ] || [[ $1 == -* ]]; then
   sed -n '2,6s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
   case ${1:-} in -h | --help) exit 0 ;; *) exit 64 ;; esac
@@ -14,8 +14,8 @@ fi
 # setup.sh changes the directory.
 old=${SYNCPAY_OLD_BIN:+$(realpath -m "$SYNCPAY_OLD_BIN")}
 new=${SYNCPAY_NEW_BIN:+$(realpath -m "$SYNCPAY_NEW_BIN")}
-# shellcheck source=tools/setup.sh
-source "$tools/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$tools/building/setup.sh"
 
 # build_commit HASH DIRECTORY: builds the programs of a commit. DIRECTORY exists only when all are.
 build_commit() {
@@ -26,7 +26,7 @@ build_commit() {
   git archive "$1" | tar -xm -C "$source"
   for program in syncpayd syncpay syncpay-audit; do
     # The release configuration compiles a module in one piece, which is quicker than a debug build.
-    building=$program CC=$tools/clang.sh build --package-path "$source" -c release "${common[@]}" \
+    building=$program CC=$tools/building/clang.sh build --package-path "$source" -c release "${common[@]}" \
       -Xswiftc -Onone -Xswiftc -assert-config -Xswiftc Release -Xswiftc -use-ld=lld --product "$program"
     strip -o "$2.partial/$program" "$source/.build/release/$program"
   done

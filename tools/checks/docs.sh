@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Renders the manual (Sources/Manual) and the pages beside the code (Sources/*/*/*.docc) as one static
 # site, and checks their links:
-#   tools/docs.sh [DIRECTORY]   default: .build/docs
+#   tools/checks/docs.sh [DIRECTORY]   default: .build/docs
 # To read the site, run 'python3 -m http.server --directory .build/docs' and open
 # http://localhost:8000/documentation. Exit status 1 if a link leads nowhere or DocC has a warning.
 #
@@ -21,8 +21,8 @@ fail() {
   printf 'docs: %s\n' "$*" >&2
   exit 1
 }
-output=$(realpath -m -- "${1:-$(dirname "${BASH_SOURCE[0]}")/../.build/docs}")
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+output=$(realpath -m -- "${1:-$(dirname "${BASH_SOURCE[0]}")/../../.build/docs}")
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 command -v docc >/dev/null ||
   fail "'docc' was not found; it is part of Swift 6.3: https://www.swift.org/install"
 if [ -e "$output" ] && [ ! -e "$output/documentation/index.html" ] &&

@@ -4,7 +4,7 @@
 # The first quick build also installs the missing system packages of the Swift tests.
 set -euo pipefail
 
-# shellcheck source=tools/requirements.sh
+# shellcheck source=tools/building/requirements.sh
 source "$(dirname "${BASH_SOURCE[0]}")/requirements.sh"
 
 check_swift() {
@@ -79,17 +79,17 @@ build() {
 
 # Options of every build. SYNCPAY_DEBUG_INFO=1 adds debug information, for a debugger or a profiler.
 common=(-Xcxx -fmodules -Xcxx "-fmodules-cache-path=$PWD/.build/cxx-modules"
-  -Xcxx -include -Xcxx "$PWD/tools/boringssl.h")
+  -Xcxx -include -Xcxx "$PWD/tools/building/boringssl.h")
 [ "${SYNCPAY_DEBUG_INFO:-}" = 1 ] || common+=(-debug-info-format none)
 
-# swiftc looks for the toolchain's libraries beside its compiler, so tools/frontend.sh is given to it
+# swiftc looks for the toolchain's libraries beside its compiler, so tools/building/frontend.sh is given to it
 # in a directory that is laid out like a toolchain.
 check_swift
 libraries=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/swift".*|\1|p')
 toolchain=$PWD/.build/toolchain
 mkdir -p "$toolchain/bin"
 [ "$(readlink "$toolchain/lib")" = "$libraries" ] || ln -sfn "$libraries" "$toolchain/lib"
-cmp -s tools/frontend.sh "$toolchain/bin/frontend" || install tools/frontend.sh "$toolchain/bin/frontend"
+cmp -s tools/building/frontend.sh "$toolchain/bin/frontend" || install tools/building/frontend.sh "$toolchain/bin/frontend"
 
 check_libraries
 link_statically .build/static liblz4 lz4
@@ -103,7 +103,7 @@ release=(-c release --static-swift-stdlib "${common[@]}" -Xlinker "-L$libraries/
   --pkg-config-path "$PWD/.build/static" --pkg-config-path "$PWD/.build/static-expat"
   -Xswiftc -driver-use-frontend-path -Xswiftc "$toolchain/bin/frontend")
 
-# The quick build, for the demo and the tests. tools/frontend.sh and tools/clang.sh say what it
+# The quick build, for the demo and the tests. tools/building/frontend.sh and tools/building/clang.sh say what it
 # optimizes. SwiftPM's release configuration is the base, because it compiles a module in one piece.
 quick=("${release[@]}" --scratch-path .build/quick.swiftpm -Xswiftc -DSYNCPAY_QUICK -Xswiftc -use-ld=lld)
 # The quick build loads SQLite at its start, so that tools/checks/test_sqlite.sh can try other versions.
@@ -119,7 +119,7 @@ build_kind() {
       # would compile SwiftNIO and BoringSSL again. The demo itself works without them.
       [ -L .build/quick ] || install_system_packages tests || true
       ln -sfn quick.swiftpm/release .build/quick
-      CC=$PWD/tools/clang.sh build "${quick[@]}" "${@:2}"
+      CC=$PWD/tools/building/clang.sh build "${quick[@]}" "${@:2}"
       ;;
     release) build "${release[@]}" "${@:2}" ;;
     debug) build -c debug "${common[@]}" "${@:2}" ;;

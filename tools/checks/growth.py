@@ -176,7 +176,7 @@ def overflow(programs: Path, scale: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("measurement", choices=["history", "filter"])
-    parser.add_argument("--bin", type=Path, default=Path(__file__).parents[1] / ".build/release")
+    parser.add_argument("--bin", type=Path, default=Path(__file__).parents[2] / ".build/release")
     parser.add_argument("--events", type=int, nargs="+", default=[5_000_000, 50_000_000])
     parser.add_argument("--restore-at", type=int, default=20_000_000, help="events; 0 for never")
     parser.add_argument("--scale", type=int, default=1, help="divides the node's sizes, for a test")

@@ -3,8 +3,8 @@
 # to data/released/COMMIT*. Its names and interfaces replace those of the release before. Commit that.
 set -euo pipefail
 
-# shellcheck source=tools/setup.sh
-source "$(dirname "${BASH_SOURCE[0]}")/setup.sh"
+# shellcheck source=tools/building/setup.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
 [ $# -eq 0 ] || fail "add_release.sh takes no argument; check out the commit of the release"
 [ -z "$(git status --porcelain)" ] || fail "the working tree has changes; commit them first"

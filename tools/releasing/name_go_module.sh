@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Gives the Go client the module path under which 'go get' finds it, and prints the tag that it needs.
-#   tools/name_go_module.sh REPOSITORY   such as github.com/OWNER/syncpay
+#   tools/releasing/name_go_module.sh REPOSITORY   such as github.com/OWNER/syncpay
 # It changes every tracked file that has the old path. Run it again for each new major version.
 set -euo pipefail
 
@@ -12,8 +12,8 @@ repository=${repository%/}
 repository=${repository%.git}
 [[ $# -eq 1 && $repository =~ ^[a-z0-9-]+(\.[a-z0-9-]+)+(/[[:alnum:]_.-]+)+$ ]] || { usage >&2 && exit 64; }
 
-# shellcheck source=tools/common.sh
-source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+# shellcheck source=tools/building/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/common.sh"
 version=$(project_version)
 old=$(sed -n 's/^module //p' tools/go/go.mod)
 # Go finds a module by its folder in the repository, and wants the major version in its path.

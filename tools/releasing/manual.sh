@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Writes the man pages of all commands and their completion scripts for bash, zsh and fish:
-#   tools/manual.sh [DIRECTORY]   default: .build/share
+#   tools/releasing/manual.sh [DIRECTORY]   default: .build/share
 # DIRECTORY is laid out like /usr/local/share and ~/.local/share, where man and the shells find the
 # files. To read a page without installing it: man -l .build/share/man/man1/syncpay.1
 # The commands are found in PATH, .build/release, quick or debug. SYNCPAY_COMMANDS may name some.
@@ -17,7 +17,7 @@ fail() {
   printf 'manual: %s\n' "$*" >&2
   exit 1
 }
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 output=${1:-$root/.build/share}
 PATH=$PATH:$root/.build/release:$root/.build/quick:$root/.build/debug
 command -v python3 >/dev/null || fail "'python3' was not found; on Debian or Ubuntu: apt install python3"
@@ -36,7 +36,7 @@ for command in "${commands[@]}"; do
   # The description goes through a variable, so that a failure of the command ends this script.
   description=$("$command" --experimental-dump-help)
   version=$("$command" --version | cut -d' ' -f1,2)
-  "$root/tools/manual.py" --version "${version%,}" - <<<"$description" \
+  "$root/tools/releasing/manual.py" --version "${version%,}" - <<<"$description" \
     >"$output/man/man$section/$command.$section"
   "$command" --generate-completion-script bash >"$bash/$command"
   "$command" --generate-completion-script zsh >"$zsh/_$command"

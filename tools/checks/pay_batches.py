@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Sends payments to a node in the packed form, many in each request.
 
-Usage: tools/pay_batches.py URL PAYMENTS.csv    sends them and prints an outcome for each
-       tools/pay_batches.py --hexdump            prints a request with two payments, byte by byte
+Usage: tools/checks/pay_batches.py URL PAYMENTS.csv    sends them and prints an outcome for each
+       tools/checks/pay_batches.py --hexdump            prints a request with two payments, byte by byte
 
 It needs only Python's standard library, and shares no code with syncpay: it was written from the
 description of `POST /v1/payments` in Formats.md. The file has a header line

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The steps of the workflow release.yml that follow tools/package.sh. DIRECTORY has the packages.
-#   tools/release.sh image DIRECTORY                 adds the image with the programs of the archive
-#   tools/release.sh chart DIRECTORY [REGISTRY]      adds the chart, whose image is in REGISTRY
-#   tools/release.sh push-image DIRECTORY REGISTRY   pushes the images of all processors as one
-#   tools/release.sh push-chart DIRECTORY REGISTRY   pushes the chart to REGISTRY/charts
+#   tools/releasing/release.sh image DIRECTORY                 adds the image with the programs of the archive
+#   tools/releasing/release.sh chart DIRECTORY [REGISTRY]      adds the chart, whose image is in REGISTRY
+#   tools/releasing/release.sh push-image DIRECTORY REGISTRY   pushes the images of all processors as one
+#   tools/releasing/release.sh push-chart DIRECTORY REGISTRY   pushes the chart to REGISTRY/charts
 # REGISTRY is like ghcr.io/OWNER. SYNCPAY_REPOSITORY is the URL of the source.
 set -euo pipefail
 
@@ -18,8 +18,8 @@ files=$(realpath -e -- "$2")
 # The names of images have no capitals, but those of GitHub's accounts may.
 registry=${3:+${3,,}}
 
-# shellcheck source=tools/common.sh
-source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+# shellcheck source=tools/building/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../building/common.sh"
 version=$(project_version)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
