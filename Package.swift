@@ -242,7 +242,7 @@ let development: [Target] = [
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "LedgerRecords", "Ledger", "Replica", "Trust", "FormatOne", "Books", "PaymentFiles",
-      "Reconciliation", "NodeAPI", "NodeServer", "Buckets", "Backups",
+      "Reconciliation", "NodeAPI", "NodeServer", "SyncpayClient", "Buckets", "Backups",
     ]),
   library("Bindings", ["LedgerRecords", "NodeAPI"]),
   command("syncpayd-wrong-clock", ["NodeServer", "NodeCommand", arguments]),

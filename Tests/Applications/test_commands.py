@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 from datetime import date, timedelta
@@ -124,6 +125,40 @@ def test_a_missing_permission_says_nothing_of_an_earlier_run(guarded, tmp_path):
     for line in "--from a --to b --amount 5 --id f", f"--file {tmp_path}/a.csv":
         said = run(f"{BIN}/syncpay", "pay", *line.split(), env=variables, status=1)
         assert "an earlier" in said.lower()
+
+
+def test_a_payment_has_the_output_of_v1_whatever_its_options(cluster):
+    for id, more in ("plain", ""), ("tagged", "--metadata order=17"):
+        line = f"pay --format json --from ann --to bob --amount 1.5 --id {id} {more}"
+        shown, stored = (
+            json.loads(cluster.syncpay(line)),
+            cluster.http().get(f"/v1/operations/{id}"),
+        )
+        assert shown["amount"] == "1.50"
+        assert shown.items() <= stored.json().items()
+
+
+@pytest.mark.parametrize(
+    ("line", "field"),
+    [
+        ("balance", "available"), ("balance bob", "balance"), ("accounts list", "accounts"),
+        ("accounts totals", "totals"), ("transactions", "sender"), ("currencies", "in_ledger"),
+        ("period show", "closed_through"), ("trial-balance", "rows"), ("find", "next_cursor"),
+        ("policy get", "set"), ("leader show", "term"), ("members list", "health"),
+        ("status", "applied_index"), ("export", "closings"),
+    ],
+)  # fmt: skip
+def test_a_field_that_a_response_lacks_is_an_error(line, field, start):
+    def forward(request):
+        response = node.get(request.path)
+        body = response.content.replace(f'"{field}":'.encode(), b'"other":')
+        gateway.respond(request, response.status_code, body)
+
+    with serving(forward) as url:
+        node = start(1, f"http.advertise={url}").http()
+        operate(node, [payment("ann", "bob")])
+        said = run(f"{BIN}/syncpay", *line.split(), "--timeout=1", "--node", url, status=2)
+    assert re.search(rf"no valid field \S*{field}", said)
 
 
 def test_a_gateways_error_leaves_an_operators_request_in_doubt(start):

@@ -23,10 +23,8 @@ import Testing
     #expect(order == [all[1], all[2], all[0]].map(\.url))
   }
 
-  @Test func `a caller can stay at a node, or end a round`() async throws {
+  @Test func `a caller can end a round`() async throws {
     var rounds = NodeRounds(nodes([1, 2, 3]), startingAt: 1, RetryPolicy(total: .seconds(600)))
-    let first = try #require(await rounds.next())
-    rounds.stay(at: first)
     #expect(await rounds.next()?.node.name == "2")
     #expect(await rounds.next()?.node.name == "3")
     rounds.endRound()

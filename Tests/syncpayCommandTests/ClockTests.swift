@@ -1,7 +1,7 @@
-import SyncpayClient
 import ClockSync
 import Testing
 
+@testable import SyncpayClient
 @testable import syncpay
 
 /// The nodes' clock reports, computed from true raw offsets and from how much longer each path
@@ -17,23 +17,17 @@ private func views(
       sources.append(
         source("node\(there + 1)", "node", offsets[there] - corrected + wrong, error))
     }
-    return NodeClockView(
-      name: "node\(here + 1)",
-      clock: [
-        "status": .string("synchronized"),
-        "sources": .array(sources),
-      ])
+    return NodeClockView(name: "node\(here + 1)", clock: try? clock(sources))
   }
 }
 
 private func source(_ name: String, _ kind: String, _ offset: Double, _ bound: Double)
-  -> JSONDocument
+  -> TimeSourceResponse
 {
-  [
-    "name": .string(name), "kind": .string(kind),
-    "offset": .number("\(offset)"),
-    "bound": .number("\(bound)"),
-  ]
+  TimeSourceResponse(
+    name: name, kind: kind, verdict: "selected", reason: "", lastFailure: nil,
+    offset: seconds(offset), bound: seconds(bound), delay: nil, jitter: nil, age: nil, poll: nil,
+    ratePpb: nil, reach: nil, samples: 1, used: 1)
 }
 
 @Suite struct OffsetMatrixTests {
@@ -85,9 +79,9 @@ private func source(_ name: String, _ kind: String, _ offset: Double, _ bound: D
   }
 
   @Test func `the unit of a time depends on its size`() {
-    #expect(ClockUnits.time(.number("0.0000123")) == "12.300 µs")
-    #expect(ClockUnits.time(.number("-0.5"), signed: true) == "-500.000 ms")
-    #expect(ClockUnits.time(.number("2"), signed: true) == "+2.000 s")
+    #expect(ClockUnits.time(seconds(0.0000123)) == "12.300 µs")
+    #expect(ClockUnits.time(seconds(-0.5), signed: true) == "-500.000 ms")
+    #expect(ClockUnits.time(seconds(2), signed: true) == "+2.000 s")
     #expect(ClockUnits.time(nil) == "-")
     #expect(ClockUnits.partsPerMillion(-1_234) == "-1.234 ppm")
   }

@@ -87,8 +87,7 @@ import Testing
   }
 
   @Test func `a member's name is resolved by the list of members`() throws {
-    let list = try JSONDocument(
-      parsing: #"{"members":[{"id":1,"name":"a"},{"id":2,"name":"b"},{"id":3,"name":"b"}]}"#)
+    let list = [member("a", id: 1), member("b", id: 2), member("b", id: 3)]
     func number(_ text: String) throws -> Int {
       try #require(MemberReference(argument: text)).number(in: list).value
     }

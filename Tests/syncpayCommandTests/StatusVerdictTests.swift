@@ -8,17 +8,11 @@ import Testing
 @Suite struct `The last line of status` {
   /// `leaders`: the leader that each of three voters knows; "-" for none, nil for no answer.
   private func verdict(_ leaders: [String?]) throws -> String? {
-    let members = (1...3).map {
-      #"{"id":\#($0),"name":"node\#($0)","role":"voter","public_key":"key\#($0)"}"#
-    }.joined(separator: ",")
-    let reports = try leaders.enumerated().map { place, leader in
-      let state =
-        leader == "-"
-        ? #""payments_refused":{"code":"no_leader"}"# : #""leader":"\#(leader ?? "")""#
-      let text = #"{"node_id":"node\#(place + 1)",\#(state),"members":[\#(members)]}"#
-      return NodeReport(
-        address: NodeAddress(url: "http://127.0.0.1:1", name: "node\(place + 1)"),
-        status: leader == nil ? nil : try JSONDocument(parsing: text), health: nil)
+    let reports = try zip(1..., leaders).map { number, leader in
+      guard let leader else { return NodeReport(address: NodeAddress(url: "http://127.0.0.1:1")) }
+      return try report(
+        "node\(number)", key: "key\(number)", leader: leader == "-" ? nil : leader,
+        refusal: leader == "-" ? "no_leader" : nil)
     }
     let voters = (1...3).map {
       ClusterView.Member(name: "node\($0)", isVoter: true, url: nil, key: "key\($0)")

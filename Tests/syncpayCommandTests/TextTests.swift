@@ -9,29 +9,33 @@ import Testing
 
 @Suite struct `Text for people` {
   @Test func `members and rules are tables`() throws {
-    let members = try JSONDocument(
-      parsing:
-        #"{"leader":"a","leader_id":1,"members":[{"id":1,"name":"a","role":"voter","peer":"h:1","#
-        + #""client":null,"health":"healthy","match_index":9,"lag_batches":0},{"id":12,"#
-        + #""name":"b","role":"learner","peer":"h:2","client":"h:3","health":"down","#
-        + #""match_index":null,"lag_batches":null}]}"#)
+    let members = try MembersResponse(
+      reading: JSONDocument(
+        parsing: """
+          {"leader":"a","leader_id":1,"term":2,"changing":false,"feature_level":10,"members":[
+           {"id":1,"name":"a","role":"voter","peer":"h:1","client":null,"health":"healthy",
+            "match_index":9,"lag_batches":0,"public_key":null,"feature_level":10},
+           {"id":12,"name":"b","role":"learner","peer":"h:2","client":"h:3","health":"down",
+            "match_index":null,"lag_batches":null,"public_key":null,"feature_level":null}]}
+          """))
     #expect(
       MembersList.table(members).lines() == [
         "id  name  role           state    match  lag  peer  client",
         " 1  a     voter, leader  healthy      9    0  h:1   -",
         "12  b     learner        down         -    -  h:2   h:3",
       ])
-    let policy = try JSONDocument(
+    let text = try JSONDocument(
       parsing:
         #"{"policy":[{"key":"retain.days","value":"30","set":true,"values":"days"},"#
         + #"{"key":"segment.bytes","value":null,"set":false,"values":"bytes"}]}"#)
+    let policy = try RulesResponse(reading: text)
     #expect(
-      PolicyGet.table(try PolicyGet.rules(policy, key: nil)).lines() == [
+      PolicyGet.table(policy.policy).lines() == [
         "rule           value  set  values", "retain.days       30  yes  days",
         "segment.bytes      -  no   bytes",
       ])
-    #expect(try PolicyGet.rules(policy, key: "retain.days").count == 1)
-    #expect(throws: CommandFailure.self) { try PolicyGet.rules(policy, key: "retain") }
+    #expect(try policy.rule("retain.days").value == "30")
+    #expect(throws: CommandFailure.self) { try policy.rule("retain") }
   }
 
   @Test func `queries are encoded by RFC 3986`() {
@@ -50,25 +54,15 @@ import Testing
 }
 
 @Suite struct `Answers of nodes` {
-  @Test(arguments: [
-    #"{"balances":{"alice":-1},"balances_by_currency":{"USD":{"alice":-150.75}}}"#,
-    #"{"balances":{"alice":"-150.75"}}"#, #"{"balances":{"alice":-150.75},"total":1}"#,
-    #"{"accounts":[{"account":"alice","currency":"USD","balance":-150.75}]}"#,
-  ])
-  func `balances are read in every known shape`(_ text: String) throws {
-    let rows = LedgerRow.all(in: try JSONDocument(parsing: text))
-    #expect(rows == [LedgerRow(account: "alice", currency: "USD", balance: "-150.75")])
-  }
-
   @Test func `ledgers are compared exactly and must sum to zero`() {
-    let rows = [("a", "-900000000000.01"), ("b", "900000000000.01"), ("c", "0.00")]
-      .map { LedgerRow(account: $0.0, currency: "USD", balance: $0.1) }
+    let rows: [LedgerTotals.Row] = [
+      ("a", "USD", "-900000000000.01"), ("b", "USD", "900000000000.01"), ("c", "USD", "0.00"),
+    ]
     let totals = LedgerTotals(rows)
     #expect(totals.sumsToZero)
     #expect(totals.balances.count == 2)
     #expect(totals == LedgerTotals(rows.dropLast() + []))
-    let off =
-      rows.dropFirst() + [LedgerRow(account: "a", currency: "USD", balance: "-900000000000")]
+    let off: [LedgerTotals.Row] = rows.dropFirst() + [("a", "USD", "-900000000000")]
     #expect(!LedgerTotals(Array(off)).sumsToZero)
     #expect(!LedgerTotals(rows + [rows[2]]).sumsToZero)
   }
@@ -91,26 +85,15 @@ import Testing
   }
 
   @Test func `status requires a majority`() throws {
-    func report(_ status: JSONDocument?, _ name: String = "down") -> NodeReport {
-      NodeReport(address: NodeAddress(url: "http://x", name: name), status: status, health: nil)
-    }
     func evaluate(_ reports: [NodeReport], voters: Int = 3) throws {
       let members = (1...voters).map {
         ClusterView.Member(name: "node\($0)", isVoter: true, url: nil, key: "key of node\($0)")
       }
       try StatusCommand.evaluate(reports, ClusterView(members: members))
     }
-    let up = try ["node1", "node2", "learner"].map {
-      report(
-        try JSONDocument(
-          parsing:
-            #"{"node_id":"\#($0)","leader":"node1","members":[{"name":"\#($0)","#
-            + #""public_key":"key of \#($0)"}]}"#
-        ))
-    }
-    let leaderless = report(
-      try JSONDocument(parsing: #"{"node_id":"node3","leader":null,"is_leader":false}"#))
-    let down = report(nil)
+    let up = try ["node1", "node2", "learner"].map { try report($0, key: "key of \($0)") }
+    let leaderless = try report("node3", key: "key of node3", leader: nil)
+    let down = NodeReport(address: NodeAddress(url: "http://x", name: "down"))
     try evaluate([up[0], up[1], down])
     #expect(throws: CommandFailure.self) { try evaluate([up[0], leaderless, down]) }
     // The result does not depend on which nodes were asked: one of five voters answers, and a
@@ -118,17 +101,9 @@ import Testing
     #expect(throws: CommandFailure.self) { try evaluate([up[0]], voters: 5) }
     #expect(throws: CommandFailure.self) { try evaluate([up[0], up[2]]) }
     // A node of another cluster with the same name, and a node that accepts no payments.
-    let namesake = report(
-      try JSONDocument(
-        parsing:
-          #"{"node_id":"node2","leader":"node1","members":[{"name":"node2","public_key":"other"}]}"#
-      ))
+    let namesake = try report("node2", key: "other")
     #expect(throws: CommandFailure.self) { try evaluate([up[0], namesake]) }
-    let full = report(
-      try JSONDocument(
-        parsing:
-          #"{"node_id":"node1","leader":"node1","payments_refused":{"code":"disk_full"},"#
-          + #""members":[{"name":"node1","public_key":"key of node1"}]}"#))
+    let full = try report("node1", key: "key of node1", refusal: "disk_full")
     #expect(throws: CommandFailure.self) { try evaluate([full], voters: 1) }
     #expect {
       try evaluate([down, down, down])
@@ -139,13 +114,6 @@ import Testing
   }
 
   @Test func `a node that answers with another key is listed once`() throws {
-    func report(_ name: String, key: String) throws -> NodeReport {
-      let status = try JSONDocument(
-        parsing: #"{"node_id":"\#(name)","clock":{"status":"synchronized","reference":"cluster"},"#
-          + #""members":[{"name":"\#(name)","public_key":"\#(key)"}]}"#)
-      return NodeReport(
-        address: NodeAddress(url: "http://\(name):1"), status: status, health: nil)
-    }
     let view = ClusterView(
       otherKeys: ["http://node3:1"],
       members: (1...4).map {

@@ -84,7 +84,7 @@ public struct EventFeed: AsyncSequence, Sendable {
           throw error
         }
         let read = zip(page.events, page.positions).compactMap { text, position in
-          var event = try? LedgerEvent(JSONDocument(parsing: Array(text)))
+          var event = try? LedgerEvent(reading: JSONDocument(parsing: Array(text)))
           event?.position = position.description
           return event
         }

@@ -20,7 +20,7 @@ extension LedgerClient {
     of name: String, datedFrom start: String, to end: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerStatement {
     let query: Query = [("currency", currency), ("from", start), ("to", end), ("dates", "value")]
-    return try await get(Self.path(of: name) + "/statement", query, LedgerStatement.init)
+    return try await get(Self.path(of: name) + "/statement", query)
   }
 
   /// Returns the trial balance of a period, whose first and last day both count. With `depth`,
@@ -48,10 +48,10 @@ extension LedgerClient {
 
   private func trialBalance(_ filters: Query) async throws(ClientError) -> LedgerTrialBalance {
     let query: Query = filters + [("limit", "10000")]
-    var whole = try await get("/v1/trial-balance", query, LedgerTrialBalance.init)
+    var whole: LedgerTrialBalance = try await get("/v1/trial-balance", query)
     while let cursor = whole.cursor {
-      let page = try await get(
-        "/v1/trial-balance", query + [("cursor", cursor)], LedgerTrialBalance.init)
+      let page: LedgerTrialBalance = try await get(
+        "/v1/trial-balance", query + [("cursor", cursor)])
       whole.rows += page.rows
       whole.cursor = page.cursor
     }
@@ -60,9 +60,9 @@ extension LedgerClient {
 }
 
 /// The sums of accounts in a period, by date.
-public struct LedgerTrialBalance: Hashable, Sendable {
+public struct LedgerTrialBalance: Hashable, Sendable, Response {
   /// An account, the accounts below a name, or a total.
-  public struct Row: Hashable, Sendable {
+  public struct Row: Hashable, Sendable, Response {
     /// The account's name or prefix, which is empty for a total.
     public let name: String
     /// The currency.
@@ -72,17 +72,15 @@ public struct LedgerTrialBalance: Hashable, Sendable {
     /// The debit and the credit balances of the row's accounts, each added up.
     public let closingDebit, closingCredit: ExactAmount?
 
-    init?(_ json: JSONDocument) {
-      let sums = ["opening", "received", "sent", "closing"].compactMap { json[$0]?.amount }
-      guard let currency = json["currency"]?.text, sums.count == 4 else { return nil }
-      name = json["name"]?.text ?? ""
-      self.currency = currency
-      closingDebit = json["closing_debit"]?.amount
-      closingCredit = json["closing_credit"]?.amount
-      opening = sums[0]
-      received = sums[1]
-      sent = sums[2]
-      closing = sums[3]
+    package init(reading json: JSONDocument) throws(FieldError) {
+      name = try json.optional("name") ?? ""
+      currency = try json.field("currency")
+      opening = try json.field("opening")
+      received = try json.field("received")
+      sent = try json.field("sent")
+      closing = try json.field("closing")
+      closingDebit = try json.optional("closing_debit")
+      closingCredit = try json.optional("closing_credit")
     }
   }
 
@@ -98,16 +96,13 @@ public struct LedgerTrialBalance: Hashable, Sendable {
   public let ledger, zone: String?
   fileprivate var cursor: String?
 
-  init?(_ json: JSONDocument) {
-    sequence = json["sequence"]?.integer ?? 0
-    ledger = json["ledger"]?.text
-    zone = json["zone"]?.text
-    guard let rows = json["rows"]?.all(Row.init), let totals = json["totals"]?.all(Row.init),
-      let isFinal = json["final"]?.bool, let next = json["next_cursor"]
-    else { return nil }
-    self.rows = rows
-    self.totals = totals
-    self.isFinal = isFinal
-    cursor = next.text
+  package init(reading json: JSONDocument) throws(FieldError) {
+    rows = try json.field("rows")
+    totals = try json.field("totals")
+    isFinal = try json.field("final")
+    sequence = try json.field("sequence")
+    ledger = try json.optional("ledger")
+    zone = try json.optional("zone")
+    cursor = try json.field("next_cursor")
   }
 }

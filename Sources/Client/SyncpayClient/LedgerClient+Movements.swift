@@ -10,7 +10,7 @@ extension LedgerClient {
     ]
     var movements: [LedgerMovements.Movement] = []
     while true {
-      var page = try await get("/v1/movements", &query, LedgerMovements.init)
+      var page = try await get("/v1/movements", &query, LedgerMovements.init(reading:))
       movements += page.movements
       query[0].1 = page.cursor
       guard page.cursor == nil else { continue }
@@ -22,9 +22,9 @@ extension LedgerClient {
 }
 
 /// The entries of an account that moved money in a period, with its balances.
-public struct LedgerMovements: Hashable, Sendable {
+public struct LedgerMovements: Hashable, Sendable, Response {
   /// An entry that moved money.
-  public struct Movement: Hashable, Sendable {
+  public struct Movement: Hashable, Sendable, Response {
     /// The entry's number among the account's entries.
     public let number: Int
     /// The entry's operation, its day in the books, and the account on the other side.
@@ -37,20 +37,16 @@ public struct LedgerMovements: Hashable, Sendable {
     public let endToEndID, paymentInformationID: String?
     let source: FieldSource
 
-    init?(_ json: JSONDocument) {
-      guard let number = json["number"]?.integer, let id = json["transaction_id"]?.text,
-        let date = json["date"]?.text, let other = json["other_account"]?.text,
-        let amount = json["amount"]?.amount
-      else { return nil }
-      self.number = number
-      transactionID = id
-      self.date = date
-      otherAccount = other
-      self.amount = amount
-      reference = json["reference"]?.text
-      endToEndID = json["end_to_end_id"]?.text
+    package init(reading json: JSONDocument) throws(FieldError) {
+      number = try json.field("number")
+      transactionID = try json.field("transaction_id")
+      date = try json.field("date")
+      otherAccount = try json.field("other_account")
+      amount = try json.field("amount")
+      reference = try json.optional("reference")
+      endToEndID = try json.optional("end_to_end_id")
+      paymentInformationID = try json.optional("payment_information_id")
       source = FieldSource(json)
-      paymentInformationID = json["payment_information_id"]?.text
     }
   }
 
@@ -62,16 +58,12 @@ public struct LedgerMovements: Hashable, Sendable {
   public fileprivate(set) var movements: [Movement]
   fileprivate let cursor: String?
 
-  init?(_ json: JSONDocument) {
-    guard let account = json["account"]?.text, let currency = json["currency"]?.text,
-      let opening = json["opening"]?.amount, let closing = json["closing"]?.amount,
-      let movements = json["movements"]?.all(Movement.init), let next = json["next_cursor"]
-    else { return nil }
-    self.account = account
-    self.currency = currency
-    self.opening = opening
-    self.closing = closing
-    self.movements = movements
-    cursor = next.text
+  package init(reading json: JSONDocument) throws(FieldError) {
+    account = try json.field("account")
+    currency = try json.field("currency")
+    opening = try json.field("opening")
+    closing = try json.field("closing")
+    movements = try json.field("movements")
+    cursor = try json.field("next_cursor")
   }
 }

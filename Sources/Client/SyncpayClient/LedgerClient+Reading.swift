@@ -4,7 +4,7 @@ import PlainText
 /// Times are text: a date in UTC such as `2027-03-01`, or a time as in RFC 3339. In the reads of an
 /// account, no currency means USD, or else the account's only one.
 extension LedgerClient {
-  typealias Query = [(String, String?)]
+  package typealias Query = [(String, String?)]
 
   // MARK: One account
 
@@ -13,7 +13,8 @@ extension LedgerClient {
     _ name: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerAccount? {
     try await find(
-      Self.path(of: name), [("currency", currency)], unless: "unknown_account", LedgerAccount.init)
+      Self.path(of: name), [("currency", currency)], unless: "unknown_account",
+      LedgerAccount.init(reading:))
   }
 
   /// Returns the sums of an account after an event.
@@ -21,8 +22,7 @@ extension LedgerClient {
     of name: String, after sequence: UInt64, currency: String? = nil
   ) async throws(ClientError) -> AccountFigures {
     try await get(
-      Self.path(of: name), [("currency", currency), ("at_sequence", String(sequence))],
-      AccountFigures.init)
+      Self.path(of: name), [("currency", currency), ("at_sequence", String(sequence))])
   }
 
   /// Returns the balance of an account at a time, as far as the error bounds of the timestamps say.
@@ -46,7 +46,7 @@ extension LedgerClient {
       ("currency", currency), ("from", start), ("to", end), ("reference", reference),
       ("order", isNewestFirst ? "desc" : "asc"),
     ]
-    return LedgerList(self, Self.path(of: name) + "/entries", query, LedgerEntry.init)
+    return LedgerList(self, Self.path(of: name) + "/entries", query)
   }
 
   /// Returns the statement of an account for the period from `start` to before `end`. If both are
@@ -55,8 +55,7 @@ extension LedgerClient {
     of name: String, from start: String, to end: String, currency: String? = nil
   ) async throws(ClientError) -> LedgerStatement {
     try await get(
-      Self.path(of: name) + "/statement", [("currency", currency), ("from", start), ("to", end)],
-      LedgerStatement.init)
+      Self.path(of: name) + "/statement", [("currency", currency), ("from", start), ("to", end)])
   }
 
   // MARK: Many accounts
@@ -65,7 +64,7 @@ extension LedgerClient {
   public func accounts(prefix: String? = nil, currency: String? = nil) -> LedgerList<LedgerAccount>
   {
     LedgerList(
-      self, "/v1/accounts", [("prefix", prefix), ("currency", currency)], LedgerAccount.init)
+      self, "/v1/accounts", [("prefix", prefix), ("currency", currency)])
   }
 
   /// Returns the accounts whose present metadata has all these pairs, in the order of their names.
@@ -73,14 +72,14 @@ extension LedgerClient {
     metadata: [String: String], prefix: String? = nil, currency: String? = nil
   ) -> LedgerList<LedgerAccount> {
     let query: Query = [("prefix", prefix), ("currency", currency)]
-    return LedgerList(self, "/v1/accounts", query + Self.query(metadata), LedgerAccount.init)
+    return LedgerList(self, "/v1/accounts", query + Self.query(metadata))
   }
 
   /// Returns the accounts that match a pattern, in the order of their names. A part of the pattern
   /// that is `*` matches any one part of a name, and a final slash matches everything below.
   public func accounts(pattern: String, currency: String? = nil) -> LedgerList<LedgerAccount> {
     let query: Query = [("pattern", pattern), ("currency", currency)]
-    return LedgerList(self, "/v1/accounts", query, LedgerAccount.init)
+    return LedgerList(self, "/v1/accounts", query)
   }
 
   /// Reads the accounts with up to 100 names at one moment. Unknown names are left out.
@@ -90,7 +89,7 @@ extension LedgerClient {
     guard !names.isEmpty else { return [] }
     let query: Query = names.map { ("account", $0) } + [("currency", currency)]
     var all: [LedgerAccount] = []
-    for try await account in LedgerList(self, "/v1/accounts", query, LedgerAccount.init) {
+    for try await account in LedgerList<LedgerAccount>(self, "/v1/accounts", query) {
       all.append(account)
     }
     return all
@@ -98,22 +97,22 @@ extension LedgerClient {
 
   /// Returns the sums of the accounts that match a pattern, for each currency.
   public func totals(pattern: String) async throws(ClientError) -> [LedgerTotal] {
-    try await get("/v1/totals", [("pattern", pattern)]) { $0["totals"]?.all(LedgerTotal.init) }
+    try await get("/v1/totals", [("pattern", pattern)]) { try $0.field("totals") }
   }
 
   /// Returns the sums of the accounts with a prefix, for each currency.
   public func totals(prefix: String? = nil) async throws(ClientError) -> [LedgerTotal] {
-    try await get("/v1/totals", [("prefix", prefix)]) { $0["totals"]?.all(LedgerTotal.init) }
+    try await get("/v1/totals", [("prefix", prefix)]) { try $0.field("totals") }
   }
 
   /// Returns the names that continue a prefix up to the next `/`, with their totals.
   public func branches(prefix: String? = nil) -> LedgerList<LedgerBranch> {
-    LedgerList(self, "/v1/branches", [("prefix", prefix)], LedgerBranch.init)
+    LedgerList(self, "/v1/branches", [("prefix", prefix)])
   }
 
   /// Returns the currencies of ISO 4217, and the defined ones.
   public func currencies() async throws(ClientError) -> [LedgerCurrency] {
-    try await get("/v1/currencies", []) { $0["currencies"]?.all(LedgerCurrency.init) }
+    try await get("/v1/currencies", []) { try $0.field("currencies") }
   }
 
   // MARK: Operations
@@ -123,20 +122,22 @@ extension LedgerClient {
     try await find(
       "/v1/holds/" + id.pathEncoded, [("member", member?.description)], unless: "hold_unknown"
     ) {
-      LedgerHold($0).flatMap { $0.transactionID == id ? $0 : nil }
+      let hold = try LedgerHold(reading: $0)
+      return hold.transactionID == id ? hold : nil
     }
   }
 
   /// The open holds.
   public func holds(account: String? = nil, currency: String? = nil) -> LedgerList<LedgerHold> {
-    LedgerList(self, "/v1/holds", [("account", account), ("currency", currency)], LedgerHold.init)
+    LedgerList(self, "/v1/holds", [("account", account), ("currency", currency)])
   }
 
   /// Returns the outcome of the operation with an id, also if it was rejected, or nil if there is
   /// none.
   public func operation(_ id: String) async throws(ClientError) -> LedgerEvent? {
     try await find("/v1/operations/" + id.pathEncoded, [], unless: "transaction_unknown") {
-      LedgerEvent($0).flatMap { $0.transactionID == id ? $0 : nil }
+      let event = try LedgerEvent(reading: $0)
+      return event.transactionID == id ? event : nil
     }
   }
 
@@ -174,7 +175,7 @@ extension LedgerClient {
       ("status", isApplied.map { $0 ? "applied" : "rejected" }), ("from", start), ("to", end),
       ("order", isNewestFirst ? "desc" : "asc"),
     ]
-    return LedgerList(self, "/v1/operations", query + Self.query(metadata), LedgerEvent.init)
+    return LedgerList(self, "/v1/operations", query + Self.query(metadata))
   }
 
   /// Returns the public keys whose signatures count. Save them at a time when you trust the nodes.
@@ -213,10 +214,14 @@ extension LedgerClient {
     metadata.sorted { $0.key < $1.key }.map { ("metadata." + $0.key, $0.value) }
   }
 
-  static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
+  func request(_ path: String, _ query: Query) -> NodeRequest {
+    .get(path, query + [("consistency", consistency)])
+  }
 
-  func get<Value>(
-    _ path: String, _ query: Query, _ parse: (JSONDocument) -> Value?
+  package static func path(of account: String) -> String { "/v1/accounts/" + account.pathEncoded }
+
+  package func get<Value>(
+    _ path: String, _ query: Query, _ parse: (JSONDocument) throws -> Value?
   ) async throws(ClientError) -> Value {
     var query = query
     return try await get(path, &query, parse)
@@ -225,15 +230,15 @@ extension LedgerClient {
   /// Reads a resource of an account. If `query` has no currency and the account has only one, that
   /// one is added to it.
   func get<Value>(
-    _ path: String, _ query: inout Query, _ parse: (JSONDocument) -> Value?
+    _ path: String, _ query: inout Query, _ parse: (JSONDocument) throws -> Value?
   ) async throws(ClientError) -> Value {
     var currencies: [String] = []
     do {
-      return try await read(.get(path, query)) { body in
-        currencies = body["currencies"]?.all(\.text) ?? []
+      return try await read(request(path, query)) { status, body in
+        if status == 404 { currencies = body["currencies"]?.all(\.text) ?? [] }
         return nil
       } _: {
-        $0.body.flatMap(parse)
+        try $0.body.flatMap(parse)
       }
     } catch {
       guard let place = query.firstIndex(where: { $0 == ("currency", nil) }),
@@ -248,7 +253,7 @@ extension LedgerClient {
   }
 
   private func find<Value>(
-    _ path: String, _ query: Query, unless absence: String, _ parse: (JSONDocument) -> Value?
+    _ path: String, _ query: Query, unless absence: String, _ parse: (JSONDocument) throws -> Value?
   ) async throws(ClientError) -> Value? {
     do { return try await get(path, query, parse) } catch {
       guard case .refused(404, absence, _) = error else { throw error }

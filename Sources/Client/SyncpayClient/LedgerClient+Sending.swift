@@ -39,7 +39,7 @@ extension LedgerClient {
     let sent = await send(
       [line], BatchOptions(hasEntries: true), after: [attempts], until: deadline
     ) {
-      item, _ in LedgerEvent(item.document)
+      item, _ in try? LedgerEvent(reading: item.document)
     }
     return try sent.deliveries[0].result.flatMap(\.outcome).get()
   }
@@ -71,7 +71,8 @@ extension LedgerClient {
       }
       let (deliveries, failure) = await send(list, BatchOptions(hasEntries: entries)) {
         item, line in
-        entries ? LedgerEvent(item.document) : LedgerEvent(brief: item.document, type: line.type)
+        try? entries
+          ? LedgerEvent(reading: item.document) : LedgerEvent(brief: item.document, type: line.type)
       }
       results += deliveries.map { $0.result.flatMap(\.outcome) }
       // The remaining batches would fail in the same way, each after its own timeout.
@@ -97,7 +98,8 @@ extension LedgerClient {
     try await retry {
       OperationLine.request(list, BatchOptions(isDry: true, hasEntries: true))
     } judge: { outcome throws(ClientError) in
-      let items = OperationLine.items(outcome, about: list) { item, _ in LedgerTrial(item.document)
+      let items = OperationLine.items(outcome, about: list) { item, _ in
+        try? LedgerTrial(reading: item.document)
       }
       guard let items else { return try Self.cause(outcome) }
       trials = items.map(\.result)
@@ -117,7 +119,7 @@ extension LedgerClient {
   ) async -> (deliveries: [Delivery<BatchItem>], failure: ClientError?) {
     guard !list.isEmpty else { return ([], nil) }
     return await send(list, options, startingAt: first) { item, _ in
-      !options.hasEntries || LedgerTrial(item.document) != nil ? item : nil
+      !options.hasEntries || (try? LedgerTrial(reading: item.document)) != nil ? item : nil
     }
   }
 

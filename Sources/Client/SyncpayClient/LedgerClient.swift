@@ -34,6 +34,8 @@ public final class LedgerClient: Sendable {
   private let seeds: [NodeAddress]
   /// Whether the seeds are the only nodes to use, because the caller has found or chosen them.
   private let isPinned: Bool
+  /// The consistency that every read asks for, or nil for the default of its route.
+  let consistency: String?
   let timeout: Duration
   /// Nil if calls do not share requests.
   let batches: BatchQueue?
@@ -64,12 +66,14 @@ public final class LedgerClient: Sendable {
   /// Creates a client over given connections.
   package init(
     _ http: NodeClient, seeds: [NodeAddress], isPinned: Bool = false, timeout: Duration,
-    makeKey: (@Sendable () async -> String)? = nil, isBatching: Bool = false
+    consistency: String? = nil, makeKey: (@Sendable () async -> String)? = nil,
+    isBatching: Bool = false
   ) {
     self.http = Mutex(http)
     batches = isBatching ? BatchQueue() : nil
     self.seeds = seeds
     self.isPinned = isPinned
+    self.consistency = consistency
     self.timeout = timeout
     self.makeKey = makeKey
   }
@@ -95,6 +99,9 @@ public final class LedgerClient: Sendable {
     }
   }
 
+  /// Whether the client identifies itself, so that a node may limit what it sees.
+  package var hasCredentials: Bool { http.withLock { $0.hasCredentials } }
+
   /// Closes all connections.
   public func close() async { await http.withLock { $0 }.close() }
 
@@ -105,20 +112,24 @@ public final class LedgerClient: Sendable {
 
   // MARK: Retrying
 
-  /// Reads from any node. `wait` says how long a node may wait before it responds. `absent` gets
-  /// the responses with the status 404. For `refusesOthers`, see
-  /// `retry`.
+  /// Reads from any node. `wait` says how long a node may wait before it responds. `refused` gets
+  /// the status and the body of each error. For `refusesOthers`, see `retry`.
   package func read<Value>(
     _ request: NodeRequest, wait: Duration = .zero, refusesOthers: Bool = false,
-    absent: (JSONDocument) -> Value? = { _ in nil }, _ parse: (Answer) -> Value?
+    refused: (Int, JSONDocument) -> Value? = { _, _ in nil }, _ parse: (Answer) throws -> Value?
   ) async throws(ClientError) -> Value {
     var value: Value?
-    try await retry(wait: wait, refusesOthers: refusesOthers) {
+    // Pinned nodes have just responded, so a late one is probably working on a long report.
+    let attempt: Duration? = isPinned ? timeout / seeds.count : nil
+    try await retry(wait: wait, attempt: attempt, refusesOthers: refusesOthers) {
       request
     } judge: { outcome throws(ClientError) in
       if case .success(let answer) = outcome {
-        if answer.isSuccess { value = parse(answer) }
-        if answer.status == 404, let body = answer.body { value = absent(body) }
+        do {
+          value =
+            answer.isSuccess
+            ? try parse(answer) : answer.body.flatMap { refused(answer.status, $0) }
+        } catch { return "\(error)" }
       }
       return value == nil ? try Self.cause(outcome) : nil
     }
@@ -139,14 +150,15 @@ public final class LedgerClient: Sendable {
   /// `refusesOthers`, it throws at once if all addresses belong to another ledger. `deadline` is
   /// the end of a call that has begun earlier.
   func retry(
-    wait: Duration = .zero, refusesOthers: Bool = false, startingAt first: Int = 0,
+    wait: Duration = .zero, attempt: Duration? = nil, refusesOthers: Bool = false,
+    startingAt first: Int = 0,
     deadline: ContinuousClock.Instant? = nil, _ request: () -> NodeRequest,
     judge: (Result<Answer, NoAnswer>) throws(ClientError) -> String?
   ) async throws(ClientError) {
     var policy = RetryPolicy(total: deadline.map { $0 - .now } ?? timeout + wait)
     var http = http.withLock { $0 }
     if let makeKey { http.apiKey = await makeKey().filter { !$0.isWhitespace } }
-    policy.attempt += wait
+    policy.attempt = (attempt ?? policy.attempt) + wait
     var rounds = NodeRounds(seeds, startingAt: first, policy, silent: silent)
     var causes = [String: String]()
     var isFirst = true

@@ -1,5 +1,5 @@
 /// The sums of an account at one moment.
-public struct AccountFigures: Hashable, Sendable {
+public struct AccountFigures: Hashable, Sendable, Response {
   /// `received` − `sent`.
   public let balance: ExactAmount
   /// The balance without `heldOut`.
@@ -9,21 +9,18 @@ public struct AccountFigures: Hashable, Sendable {
   /// What open holds have reserved for the account, and of its money.
   public let heldIn, heldOut: ExactAmount
 
-  init?(_ json: JSONDocument) {
-    let names = ["balance", "available", "received", "sent", "held_in", "held_out"]
-    let all = names.compactMap { json[$0]?.amount }
-    guard all.count == names.count else { return nil }
-    balance = all[0]
-    available = all[1]
-    received = all[2]
-    sent = all[3]
-    heldIn = all[4]
-    heldOut = all[5]
+  package init(reading json: JSONDocument) throws(FieldError) {
+    balance = try json.field("balance")
+    available = try json.field("available")
+    received = try json.field("received")
+    sent = try json.field("sent")
+    heldIn = try json.field("held_in")
+    heldOut = try json.field("held_out")
   }
 }
 
 /// An account.
-public struct LedgerAccount: Hashable, Sendable {
+public struct LedgerAccount: Hashable, Sendable, Response {
   /// The account's name and its currency.
   public let name, currency: String
   /// The account's sums.
@@ -38,24 +35,20 @@ public struct LedgerAccount: Hashable, Sendable {
   public let entryCount: Int
   let source: FieldSource
 
-  init?(_ json: JSONDocument) {
-    guard let name = json["account"]?.text, let currency = json["currency"]?.text,
-      let sums = AccountFigures(json), let state = json["state"]?.text,
-      let version = json["version"]?.integer, let entryCount = json["entry_count"]?.integer
-    else { return nil }
-    self.name = name
-    self.currency = currency
-    self.sums = sums
-    self.state = state
-    self.version = version
-    self.entryCount = entryCount
-    metadata = json["metadata"]?.pairs ?? [:]
+  package init(reading json: JSONDocument) throws(FieldError) {
+    name = try json.field("account")
+    currency = try json.field("currency")
+    sums = try AccountFigures(reading: json)
+    state = try json.field("state")
+    version = try json.field("version")
+    entryCount = try json.field("entry_count")
+    metadata = try json.field("metadata")
     source = FieldSource(json)
   }
 }
 
 /// The change of one account by one step of an operation.
-public struct LedgerEntry: Hashable, Sendable {
+public struct LedgerEntry: Hashable, Sendable, Response {
   /// The account and its currency.
   public let account, currency: String
   /// An account numbers its entries 1, 2, 3, … without gaps.
@@ -80,32 +73,26 @@ public struct LedgerEntry: Hashable, Sendable {
   public let valueDate: String?
   let source: FieldSource
 
-  init?(_ json: JSONDocument) {
-    guard let account = json["account"]?.text, let currency = json["currency"]?.text,
-      let id = json["transaction_id"]?.text, let number = json["number"]?.integer,
-      let type = json["type"]?.text,
-      let other = json["other_account"]?.text, let amount = json["amount"]?.amount,
-      let sums = AccountFigures(json)
-    else { return nil }
-    self.account = account
-    self.currency = currency
-    self.number = number
-    self.type = type
-    otherAccount = other
-    self.amount = amount
-    self.sums = sums
-    transactionID = id
-    reference = json["reference"]?.text
-    time = json["time"]?.text
-    originalReference = json["original_reference"]?.text
-    valueDate = json["value_date"]?.text
+  package init(reading json: JSONDocument) throws(FieldError) {
+    account = try json.field("account")
+    currency = try json.field("currency")
+    number = try json.field("number")
+    type = try json.field("type")
+    otherAccount = try json.field("other_account")
+    amount = try json.field("amount")
+    sums = try AccountFigures(reading: json)
+    transactionID = try json.field("transaction_id")
+    reference = try json.optional("reference")
+    time = try json.optional("time")
+    originalReference = try json.optional("original_reference")
+    valueDate = try json.optional("value_date")
     source = FieldSource(json)
   }
 }
 
 /// An operation with its outcome, or an expiry: a response, and an item of the feed.
-public struct LedgerEvent: Hashable, Sendable {
-  private let document: JSONDocument
+public struct LedgerEvent: Hashable, Sendable, Response {
+  package let document: JSONDocument
   /// The event's position in the log.
   public let sequence: UInt64
   /// The transaction id; of an expiry, that of its hold.
@@ -120,30 +107,23 @@ public struct LedgerEvent: Hashable, Sendable {
   /// It takes no part in comparisons.
   public internal(set) var position: String?
 
-  init?(_ json: JSONDocument) {
-    guard let sequence = json["event"]?["sequence"]?.text.flatMap({ UInt64($0) }),
-      let id = json["transaction_id"]?.text, let type = json["type"]?.text,
-      let code = json["code"]?.text, let entries = json["entries"]?.all(LedgerEntry.init),
-      json.hasReadableAmount
-    else { return nil }
+  package init(reading json: JSONDocument) throws(FieldError) {
     document = json
-    self.sequence = sequence
-    transactionID = id
-    self.type = type
-    self.code = code
-    self.entries = entries
+    sequence = try require(UInt64(exactly: try (json.field("event") as EventResponse).sequence))
+    transactionID = try json.field("transaction_id")
+    type = try json.field("type")
+    code = try json.field("code")
+    entries = try json.field("entries")
+    _ = try json.outcomeAmount()
   }
 
   /// Creates an event of the given type from a response without entries.
-  init?(brief json: JSONDocument, type: String) {
-    guard let sequence = json["sequence"]?.text.flatMap({ UInt64($0) }),
-      let id = json["transaction_id"]?.text, let code = json["code"]?.text
-    else { return nil }
+  init(brief json: JSONDocument, type: String) throws(FieldError) {
     document = json
-    self.sequence = sequence
-    transactionID = id
+    sequence = try require(UInt64(json.field("sequence") as String))
+    transactionID = try json.field("transaction_id")
     self.type = type
-    self.code = code
+    code = try json.field("code")
     entries = []
   }
 
@@ -175,10 +155,10 @@ public struct LedgerEvent: Hashable, Sendable {
 extension JSONDocument {
   var amount: ExactAmount? { text.flatMap { ExactAmount($0) } }
 
-  /// Whether the amount can be parsed. A rejected operation keeps its requested amount, which may
-  /// be `all` or too precise.
-  var hasReadableAmount: Bool {
-    self["code"] != "applied" || self["amount"].map { $0.amount != nil } ?? true
+  /// Returns an operation's amount. A rejected one keeps its requested amount, which may be `all`
+  /// or too precise.
+  func outcomeAmount() throws(FieldError) -> ExactAmount? {
+    self["code"] == "applied" ? try optional("amount") : self["amount"]?.amount
   }
 
   /// Returns the elements of an array, or nil if one of them cannot be read.

@@ -1,5 +1,5 @@
 /// A hold, which reserves money until it is captured, is voided or expires.
-public struct LedgerHold: Hashable, Sendable {
+public struct LedgerHold: Hashable, Sendable, Response {
   /// The operation that has made the hold.
   public let transactionID: String
   /// The hold's position, if that operation is a group.
@@ -14,28 +14,23 @@ public struct LedgerHold: Hashable, Sendable {
   public let expires: String?
   let source: FieldSource
 
-  init?(_ json: JSONDocument) {
-    guard let id = json["transaction_id"]?.text, let state = json["state"]?.text,
-      let sender = json["sender"]?.text, let receiver = json["receiver"]?.text,
-      let currency = json["currency"]?.text, let amount = json["amount"]?.amount,
-      let captured = json["captured"]?.amount, let remaining = json["remaining"]?.amount
-    else { return nil }
-    transactionID = id
-    member = json["member"]?.integer
-    self.state = state
-    self.sender = sender
-    self.receiver = receiver
-    self.currency = currency
-    self.amount = amount
-    self.captured = captured
-    self.remaining = remaining
-    expires = json["expires"]?.text
+  package init(reading json: JSONDocument) throws(FieldError) {
+    transactionID = try json.field("transaction_id")
+    member = try json.optional("member")
+    state = try json.field("state")
+    sender = try json.field("sender")
+    receiver = try json.field("receiver")
+    currency = try json.field("currency")
+    amount = try json.field("amount")
+    captured = try json.field("captured")
+    remaining = try json.field("remaining")
+    expires = try json.field("expires")
     source = FieldSource(json)
   }
 }
 
 /// The sums of some accounts in one currency.
-public struct LedgerTotal: Hashable, Sendable {
+public struct LedgerTotal: Hashable, Sendable, Response {
   /// The currency.
   public let currency: String
   /// The number of accounts in the total.
@@ -43,18 +38,15 @@ public struct LedgerTotal: Hashable, Sendable {
   /// The sums of those accounts.
   public let sums: AccountFigures
 
-  init?(_ json: JSONDocument) {
-    guard let currency = json["currency"]?.text, let count = json["accounts"]?.integer,
-      let sums = AccountFigures(json)
-    else { return nil }
-    self.currency = currency
-    accountCount = count
-    self.sums = sums
+  package init(reading json: JSONDocument) throws(FieldError) {
+    currency = try json.field("currency")
+    accountCount = try json.field("accounts")
+    sums = try AccountFigures(reading: json)
   }
 }
 
 /// An account, or a name that ends with `/` and stands for all accounts below it.
-public struct LedgerBranch: Hashable, Sendable {
+public struct LedgerBranch: Hashable, Sendable, Response {
   /// The whole name.
   public let name: String
   /// Whether the name is that of a single account.
@@ -62,36 +54,30 @@ public struct LedgerBranch: Hashable, Sendable {
   /// The sums in each currency.
   public let totals: [LedgerTotal]
 
-  init?(_ json: JSONDocument) {
-    guard let name = json["name"]?.text, let isAccount = json["is_account"]?.bool,
-      let totals = json["totals"]?.all(LedgerTotal.init)
-    else { return nil }
-    self.name = name
-    self.isAccount = isAccount
-    self.totals = totals
+  package init(reading json: JSONDocument) throws(FieldError) {
+    name = try json.field("name")
+    isAccount = try json.field("is_account")
+    totals = try json.field("totals")
   }
 }
 
 /// A currency.
-public struct LedgerCurrency: Hashable, Sendable {
+public struct LedgerCurrency: Hashable, Sendable, Response {
   /// The currency's code, such as `EUR`.
   public let code: String
   /// The decimals of the currency's amounts.
   public let decimals: Int
 
-  init?(_ json: JSONDocument) {
-    guard let code = json["currency"]?.text, let decimals = json["decimals"]?.integer else {
-      return nil
-    }
-    self.code = code
-    self.decimals = decimals
+  package init(reading json: JSONDocument) throws(FieldError) {
+    code = try json.field("currency")
+    decimals = try json.field("decimals")
   }
 }
 
 /// The entries of a period, and the balances before and after them.
-public struct LedgerStatement: Hashable, Sendable {
+public struct LedgerStatement: Hashable, Sendable, Response {
   /// An entry in a statement.
-  public struct Line: Hashable, Sendable {
+  public struct Line: Hashable, Sendable, Response {
     /// The entry's number in the account.
     public let number: Int
     /// The id of the entry's operation (empty for an expiry), its type, and the account on the
@@ -107,22 +93,17 @@ public struct LedgerStatement: Hashable, Sendable {
     public let date: String?
     let source: FieldSource
 
-    init?(_ json: JSONDocument) {
-      guard let number = json["number"]?.integer, let id = json["transaction_id"],
-        let type = json["type"]?.text, let other = json["other_account"]?.text,
-        let amount = json["amount"]?.amount, let balance = json["balance"]?.amount,
-        let time = json["time"]?.text
-      else { return nil }
-      self.number = number
-      transactionID = id.text ?? ""
-      self.type = type
-      otherAccount = other
-      date = json["date"]?.text
+    package init(reading json: JSONDocument) throws(FieldError) {
+      number = try json.field("number")
+      transactionID = try json.field("transaction_id") as String? ?? ""
+      type = try json.field("type")
+      otherAccount = try json.field("other_account")
+      amount = try json.field("amount")
+      balance = try json.field("balance")
+      reference = try json.optional("reference")
+      time = try json.field("time")
+      date = try json.optional("date")
       source = FieldSource(json)
-      self.amount = amount
-      self.balance = balance
-      reference = json["reference"]?.text
-      self.time = time
     }
   }
 
@@ -134,18 +115,13 @@ public struct LedgerStatement: Hashable, Sendable {
   /// The statement's entries.
   public let lines: [Line]
 
-  init?(_ json: JSONDocument) {
-    guard let account = json["account"]?.text, let currency = json["currency"]?.text,
-      let opening = json["opening"]?["balance"]?.amount,
-      let closing = json["closing"]?["balance"]?.amount,
-      let lines = json["entries"]?.all(Line.init)
-    else { return nil }
+  package init(reading json: JSONDocument) throws(FieldError) {
     document = json
-    self.account = account
-    self.currency = currency
-    self.opening = opening
-    self.closing = closing
-    self.lines = lines
+    account = try json.field("account")
+    currency = try json.field("currency")
+    opening = try (json.field("opening") as JSONDocument).field("balance")
+    closing = try (json.field("closing") as JSONDocument).field("balance")
+    lines = try json.field("entries")
   }
 
   /// All fields, as JSON.
@@ -153,7 +129,7 @@ public struct LedgerStatement: Hashable, Sendable {
 }
 
 /// What a dry run says.
-public struct LedgerTrial: Hashable, Sendable {
+public struct LedgerTrial: Hashable, Sendable, Response {
   /// `applied`, or why the operation would be rejected.
   public let code: String
   /// Whether the log has this operation already.
@@ -165,15 +141,12 @@ public struct LedgerTrial: Hashable, Sendable {
   /// The accounts whose limits were not checked, because the client may not read them.
   public let unchecked: [String]
 
-  init?(_ json: JSONDocument) {
-    guard let code = json["code"]?.text, let entries = json["entries"]?.all(LedgerEntry.init),
-      let unchecked = (json["unchecked"] ?? .array([])).all(\.text), json.hasReadableAmount
-    else { return nil }
-    self.code = code
-    isDuplicate = json["duplicate"]?.bool == true
-    amount = json["amount"]?.amount
-    self.entries = entries
-    self.unchecked = unchecked
+  package init(reading json: JSONDocument) throws(FieldError) {
+    code = try json.field("code")
+    isDuplicate = try json.field("duplicate")
+    amount = try json.outcomeAmount()
+    entries = try json.field("entries")
+    unchecked = try json.optional("unchecked") ?? []
   }
 
   /// Whether the ledger would apply the operation.

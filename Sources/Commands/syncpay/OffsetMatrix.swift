@@ -15,18 +15,18 @@ struct OffsetMatrix {
       // Offsets are relative to corrected time. The difference of two offsets is that of the raw
       // clocks.
       guard
-        let own = clock.sources.first(where: { $0["kind"]?.text == "host" })?["offset"]?.nanoseconds
+        let own = clock.sources.first(where: { $0.kind == "host" })?.offset?.nanoseconds
       else { continue }
       for (column, other) in reachable.enumerated() {
         guard
           let source = clock.sources.first(where: {
-            $0["kind"]?.text == "node" && $0["name"]?.text == other.name
-          }), let offset = source["offset"]?.nanoseconds,
-          let error = source["bound"]?.nanoseconds
+            $0.kind == "node" && $0.name == other.name
+          }), let offset = source.offset?.nanoseconds,
+          let error = source.bound?.nanoseconds
         else { continue }
         measures[row, column] = ClockMatrix.Measure(
           offset: offset.subtractingReportingOverflow(own).partialValue, error: abs(error),
-          noise: abs(source["jitter"]?.nanoseconds ?? 0))
+          noise: abs(source.jitter?.nanoseconds ?? 0))
       }
     }
   }

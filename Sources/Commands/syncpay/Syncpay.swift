@@ -90,9 +90,9 @@ extension OperatorCommand {
     } catch let error as BucketError {
       Terminal.complain(error.failure.message)
       throw ExitCode(error.failure.reason.rawValue)
-    } catch let error as ClientError {
-      Terminal.complain(error.description)
-      throw ExitCode(CommandFailure(error).reason.rawValue)
+    } catch let error where error is ClientError || error is FieldError {
+      Terminal.complain(CommandFailure(any: error).message)
+      throw ExitCode(CommandFailure(any: error).reason.rawValue)
     }
   }
 }

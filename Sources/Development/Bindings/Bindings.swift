@@ -13,7 +13,8 @@ package enum Bindings {
       "tools/python/syncpay/tables.py": PythonBindings.text,
       "tools/typescript/src/tables.ts": ScriptBindings.typeScript,
       "Sources/Node/Console/Web/tables.js": ScriptBindings.console,
-      "Sources/Client/SyncpayClient/GeneratedFields.swift": SwiftBindings.text,
+      "Sources/Client/SyncpayClient/Responses/GeneratedFields.swift": SwiftBindings.text,
+      "Sources/Client/SyncpayClient/Responses/GeneratedResponses.swift": SwiftResponses.text,
     ]
   }
 
@@ -58,6 +59,12 @@ extension String {
       }
     }
     return lines.map { $0 + "\n" }.joined()
+  }
+
+  /// A name in snake case as a Swift property: `node_id` becomes `nodeID`.
+  var lowerCamelCase: String {
+    let first: Substring = prefix { $0 != "_" }
+    return first + String(dropFirst(first.count)).capitalizedWords
   }
 
   /// A name in snake case as Go and Swift write it: `transaction_id` becomes `TransactionID`.

@@ -35,7 +35,7 @@ struct ResponseField {
   /// The sums of an account, for which each client has a type of its own.
   static let sums: [String] = ["balance", "available", "received", "sent", "held_in", "held_out"]
 
-  private static func schema(_ name: String) -> APISchema {
+  static func schema(_ name: String) -> APISchema {
     guard let found = APISchema.answers.first(where: { $0.0 == name }) else {
       preconditionFailure("the API has no schema \(name)")
     }

@@ -44,7 +44,7 @@ enum SwiftBindings {
 
   private static func property(_ field: ResponseField) -> String {
     let words: String = field.name.capitalizedWords
-    var name: String = words.prefix(1).lowercased() + words.dropFirst()
+    var name: String = field.name.lowerCamelCase
     let (type, read): (String, String)
     switch field.kind {
     case .text, .time, .day:

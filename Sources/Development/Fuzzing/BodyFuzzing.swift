@@ -5,6 +5,7 @@ import PlainText
 import NodeAPI
 import Replica
 import SegmentLog
+import SyncpayClient
 
 /// Fuzzing of the bodies of payment requests and operator requests.
 enum BodyFuzzing {
@@ -21,6 +22,16 @@ enum BodyFuzzing {
     }
     checkFields(String(decoding: bytes, as: UTF8.self))
     checkSearch(String(decoding: bytes, as: UTF8.self))
+    checkResponse(bytes)
+  }
+
+  /// Parses the same text as the client parses the response to a batch request.
+  private static func checkResponse(_ bytes: [UInt8]) {
+    for text in [bytes, #"[{"code":"applied","field":"#.utf8 + bytes + "}]".utf8] {
+      guard let items = try? BatchItem.all(in: text) else { continue }
+      let whole: [JSONDocument]? = (try? JSONDocument(parsing: text))?.elements
+      precondition(items.map(\.document) == whole, "the items are the elements of the array")
+    }
   }
 
   /// Parses the same text as the query of a search.

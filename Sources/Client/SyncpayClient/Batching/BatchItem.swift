@@ -1,4 +1,4 @@
-import PlainText
+package import PlainText
 
 /// An element of the response to a batch request. Only the fields that decide an outcome are read
 /// at once, because building a document costs more than a node needs for the operation.
@@ -18,7 +18,7 @@ package struct BatchItem: Sendable {
   package var document: JSONDocument { (try? JSONDocument(parsing: Array(text))) ?? .null }
 
   /// Returns the elements of a response, or nil unless each is an object with a code.
-  static func all(in body: [UInt8]) throws(JSONError) -> [BatchItem]? {
+  package static func all(in body: [UInt8]) throws(JSONError) -> [BatchItem]? {
     let bytes: RawSpan = body.span.bytes
     var scanner = JSONScanner(bytes, limits: JSONDocument.limits)
     var all: [BatchItem] = []

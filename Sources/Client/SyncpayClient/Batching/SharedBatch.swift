@@ -131,7 +131,7 @@ final class SharedBatch: Sendable {
         return OperationLine.request(sent.map(\.line), BatchOptions(hasEntries: true))
       } judge: { reply in
         let items: [LedgerClient.Outcome]? = OperationLine.items(reply, about: sent.map(\.line)) {
-          item, _ in LedgerEvent(item.document)
+          item, _ in try? LedgerEvent(reading: item.document)
         }?.map { $0.result.flatMap(\.outcome) }
         return state.withLock { Self.record(reply, items, at: sent.map(\.place), in: &$0) }
       }

@@ -208,7 +208,7 @@ package struct LoopbackCluster: Sendable {
         return reports
       }
       guard ContinuousClock.now - start < timeout else {
-        let reasons = reports.compactMap { $0.status?["payments_refused"]?["reason"]?.text }
+        let reasons = reports.compactMap { $0.refusal?.reason }
         let missing =
           answering < files.count
           ? "not all nodes respond" : reasons.first ?? "no leader is elected"

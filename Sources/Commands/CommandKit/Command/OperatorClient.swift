@@ -22,7 +22,7 @@ package struct OperatorClient: Sendable {
   ///
   /// - Throws: `CommandFailure`: refused, with the node's message; or unreachable, also if it is
   ///   unknown whether the request was carried out.
-  package func send(_ request: NodeRequest) async throws -> JSONDocument {
+  package func send(_ request: NodeRequest) async throws -> WithJSON<DoneResponse> {
     var rounds = NodeRounds(nodes, RetryPolicy(total: timeout, attempt: timeout))
     // The last reason of each node, and the nodes that are not the one that must carry it out.
     var reasons: [String: String] = [:]
@@ -36,7 +36,9 @@ package struct OperatorClient: Sendable {
         reasons[node.url] = "\(node.name): \(error.reason)"
         continue
       }
-      if answer.isSuccess, let body = answer.body, body["node_id"] != nil { return body }
+      if answer.isSuccess, let done = try? WithJSON<DoneResponse>(reading: answer.body ?? .null) {
+        return done
+      }
       let code = answer.body?["code"]?.text
       if code == "in_doubt" { throw Self.inDoubt(answer.sentence) }
       let isRefusal = answer.isOfNode && answer.status / 100 == 4 && !answer.isWorthRetrying
@@ -67,7 +69,7 @@ package struct OperatorClient: Sendable {
 
   /// The answer to a GET request: the leader's if it answered, because the leader has the most
   /// complete information; otherwise that of any node.
-  package func look(_ path: String) async throws -> JSONDocument {
+  package func look<Value: Response>(_ path: String) async throws -> Value {
     let limit = min(timeout, .seconds(5))
     let answers = await withTaskGroup { group in
       for (position, node) in nodes.enumerated() {
@@ -90,7 +92,7 @@ package struct OperatorClient: Sendable {
     // If two nodes consider themselves the leader, the one with the later term is.
     let leaders = bodies.filter { $0["leader"]?.text != nil && $0["leader"] == $0["node_id"] }
     let latest = leaders.max { ($0["term"]?.integer ?? 0) < ($1["term"]?.integer ?? 0) }
-    if let body = latest ?? bodies.first { return body }
+    if let body = latest ?? bodies.first { return try Value(reading: body) }
     if let denial = answers.first(where: \.isDenied) {
       throw CommandFailure(.refused, "\(nodes[denial.position].name): \(denial.reason)")
     }

@@ -17,7 +17,9 @@ extension NodeOptions {
     let step = rejection["member"]?.integer.flatMap {
       sent["operations"]?.elements?.dropFirst($0).first
     }
-    let hint = try? await read { try await Self.hint(name, (step ?? sent)["currency"]?.text, $0) }
+    let hint = try? await withLedger {
+      try await Self.hint(name, (step ?? sent)["currency"]?.text, $0)
+    }
     return hint.map { $0.isEmpty ? "" : "." + $0 } ?? ""
   }
 
@@ -43,10 +45,10 @@ extension NodeOptions {
     }
     guard !named.isEmpty else { return }
     // The operation itself reports a cluster that does not respond.
-    try? await read { reader in
+    try? await withLedger { ledger in
       for (name, currency, body) in named.prefix(Self.lookupCountMax) {
-        guard let hint = try await Self.hint(name, currency, reader) else { continue }
-        let trials = try await reader.ledger.trials(of: [OperationLine(body)], isBrief: true)
+        guard let hint = try await Self.hint(name, currency, ledger) else { continue }
+        let trials = try await ledger.trials(of: [OperationLine(body)], isBrief: true)
         guard let trial = trials[0], trial.isApplied, !trial.isDuplicate else { continue }
         Terminal.complain(
           "warning: this opens the account '\(name)' in \(currency).\(hint)".printable)
@@ -56,17 +58,16 @@ extension NodeOptions {
 
   /// Returns a hint about a mistyped account, starting with a space, or an empty text if no name is
   /// similar. Returns nil if the account exists or the client may not read it.
-  private static func hint(_ name: String, _ currency: String?, _ reader: Reader) async throws
+  private static func hint(_ name: String, _ currency: String?, _ ledger: LedgerClient) async throws
     -> String?
   {
-    let answer = try await reader.answer(
-      "/v1/accounts/" + name.queryEncoded, [("currency", currency), ("nearest", "true")],
+    let result: Result<LedgerAccount, LedgerClient.Refusal> = try await ledger.get(
+      LedgerClient.path(of: name), [("currency", currency), ("nearest", "true")],
       or: [400, 403, 404])
-    guard answer.status == 404 else { return nil }
-    let others = answer.body?["currencies"]?.elements?.compactMap(\.text) ?? []
-    guard others.isEmpty else {
+    guard case .failure(let refusal) = result, refusal.status == 404 else { return nil }
+    if let others = refusal.problem.currencies, !others.isEmpty {
       return " '\(name)' has \(others.joined(separator: ", ")); name it with --currency."
     }
-    return answer.body?["nearest"]?.text.map { " The nearest name is '\($0)'." } ?? ""
+    return refusal.problem.nearest.map { " The nearest name is '\($0)'." } ?? ""
   }
 }

@@ -12,19 +12,13 @@ struct ReadOptions: ParsableArguments {
   @Option(help: "How recent the response must be: linearizable or local.")
   var consistency: Consistency = .linearizable
 
-  func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONDocument {
-    try await nodes.read { try await $0.get(path, query + [("consistency", consistency.rawValue)]) }
+  func withLedger<Result>(_ body: (LedgerClient) async throws -> Result) async throws -> Result {
+    try await nodes.withLedger(consistency, body)
   }
 
-  /// Returns the currency that was named, or else the account's only one. Nil leaves it to the
-  /// node, which takes USD or lists the account's currencies.
-  func currency(of name: AccountName) async throws -> String? {
-    if let currency = name.currency { return currency }
-    let answer = try await nodes.read {
-      try await $0.answer(name.path, [("consistency", consistency.rawValue)], or: [404])
-    }
-    let currencies = answer.body?["currencies"]?.elements ?? []
-    return currencies.count == 1 ? currencies[0].text : nil
+  func get<Value: Response>(_ path: String, _ query: LedgerClient.Query = []) async throws -> Value
+  {
+    try await withLedger { try await $0.get(path, query) }
   }
 
   private static let backdatedNote: String =
@@ -33,44 +27,37 @@ struct ReadOptions: ParsableArguments {
     + "show --on DAY'."
 
   /// Says so if an entry that was logged after a time is dated before it.
-  func noteBackdated(of name: AccountName, in currency: String?, before time: String?) async {
+  func noteBackdated(of name: AccountName, before time: String?) async {
     guard let time, let end = try? TimeText.nanoseconds(time), end > 0 else { return }
-    let period: [(String, String?)] = [
+    let period: LedgerClient.Query = [
       ("from", TimeText.exact(end - 1)), ("to", TimeText.exact(end)),
     ]
-    let statement: JSONDocument? = try? await get(
-      name.path + "/statement", period + [("currency", currency)])
-    if statement?["backdated"]?.bool == true { Terminal.note(Self.backdatedNote) }
+    let statement: StatementResponse? = try? await get(
+      name.path + "/statement", period + [("currency", name.currency)])
+    if statement?.backdated == true { Terminal.note(Self.backdatedNote) }
   }
 
   /// Shows up to `limit` elements of the list `name`, from as many pages as that takes.
   /// `shape` makes the rows of an element in a table. Returns the number of elements shown.
   @discardableResult
-  func list(
-    _ name: String, _ path: String, _ query: [(String, String?)], limit: Int, columns: [String],
-    rows shape: (JSONDocument) -> [JSONDocument] = { [$0] }
+  func list<Element: Response>(
+    _ name: String, of _: Element.Type, _ path: String, _ query: LedgerClient.Query, limit: Int,
+    columns: [String], rows shape: (WithJSON<Element>) throws -> [JSONDocument] = { [$0.json] }
   ) async throws -> Int {
     guard limit > 0 else { throw ValidationError("--limit must be 1 or more.") }
     var rows = [JSONDocument]()
     var count = 0
-    var cursor = String?.none
-    try await nodes.read { reader in
-      repeat {
-        let page = try await reader.get(
-          path,
-          query + [
-            ("limit", String(min(limit - count, TransactionPage.limitMax))), ("cursor", cursor),
-            ("consistency", consistency.rawValue),
-          ])
-        let found = page[name]?.elements ?? []
+    let cursor: String? = try await withLedger { ledger in
+      try await ledger.forEachPage(of: name, at: path, query, limit: limit) {
+        (found: [WithJSON<Element>], _) in
         count += found.count
         if nodes.format == .json {
-          nodes.show(found, columns: columns)
+          nodes.show(found.map(\.json), columns: columns)
         } else {
-          rows += found.flatMap(shape)
+          rows += try found.flatMap(shape)
         }
-        cursor = try TransactionPage(page).cursor(after: cursor)
-      } while cursor != nil && count < limit
+        return true
+      }
     }
     let isDated: Bool = !columns.contains("value_date") && rows.contains { $0["value_date"] != nil }
     if !rows.isEmpty {
@@ -123,14 +110,13 @@ struct AccountsShow: OperatorCommand {
   var on: String?
 
   func perform() async throws {
-    let currency: String? = try await reading.currency(of: name)
-    let body = try await reading.get(
+    let body: JSONDocument = try await reading.get(
       name.path,
       [
-        ("currency", currency), ("at", at), ("on", on),
+        ("currency", name.currency), ("at", at), ("on", on),
         ("at_sequence", atSequence.map { String($0) }),
       ])
-    await reading.noteBackdated(of: name, in: currency, before: at)
+    await reading.noteBackdated(of: name, before: at)
     guard reading.nodes.format == .table else { return Terminal.data(body.description) }
     let members = (body.members ?? []).filter { $0.name != "entries" }
     let width = members.map(\.name.count).max() ?? 0
@@ -201,7 +187,7 @@ struct AccountsList: OperatorCommand {
 
   func perform() async throws {
     try await reading.list(
-      "accounts", "/v1/accounts",
+      "accounts", of: LedgerAccount.self, "/v1/accounts",
       selection.query + names.map { ("account", $0) } + [
         ("currency", currency), ("containing", containing), ("state", state),
         ("balance_min", amounts.digits(of: balanceMin, in: currency)),
@@ -248,14 +234,13 @@ struct AccountsEntries: OperatorCommand {
   var limit = 100
 
   func perform() async throws {
-    let currency: String? = try await reading.currency(of: name)
     try await reading.list(
-      "entries", name.path + "/entries",
+      "entries", of: LedgerEntry.self, name.path + "/entries",
       [
-        ("currency", currency), ("from", from), ("to", end.text),
+        ("currency", name.currency), ("from", from), ("to", end.text),
         ("reference", reference), ("order", order.rawValue),
       ], limit: limit, columns: Self.columns)
-    await reading.noteBackdated(of: name, in: currency, before: end.text)
+    await reading.noteBackdated(of: name, before: end.text)
   }
 }
 
@@ -273,9 +258,11 @@ struct AccountsTotals: OperatorCommand {
   @OptionGroup var selection: AccountSelectionOptions
 
   func perform() async throws {
-    let totals = try await reading.get("/v1/totals", selection.query)["totals"]?.elements ?? []
+    let response: JSONDocument = try await reading.get("/v1/totals", selection.query)
+    let totals: [WithJSON<LedgerTotal>] = try response.field("totals")
     guard !totals.isEmpty else { return Terminal.note("No accounts.") }
     reading.nodes.show(
-      totals, columns: ["currency", "accounts", "balance", "available", "received", "sent"])
+      totals.map(\.json),
+      columns: ["currency", "accounts", "balance", "available", "received", "sent"])
   }
 }

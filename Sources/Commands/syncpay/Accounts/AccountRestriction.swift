@@ -31,9 +31,7 @@ struct AccountRestriction: ParsableArguments {
   /// Changes all accounts of the name in one group. Those with a stricter state keep it.
   private func makeForAll(_ wanted: AccountStatus) async throws {
     let name: String = NameText.trimmed(change.name.account)
-    let basis: AccountChange.Basis = try await change.basis(at: "/v1/accounts", [("account", name)])
-    let accounts: [JSONDocument] =
-      basis.body?[basis.isRetry ? "operations" : "accounts"]?.elements ?? []
+    let accounts: [AccountChange.Basis] = try await change.bases(inAllCurrencies: true)
     guard (1...GroupOperation.memberCountMax).contains(accounts.count) else {
       throw CommandFailure(
         .refused,
@@ -41,12 +39,13 @@ struct AccountRestriction: ParsableArguments {
           + " --all-currencies changes 1 to \(GroupOperation.memberCountMax). Nothing was changed.")
     }
     let legs: [JSONDocument] = accounts.map { account in
-      let present = AccountStatus.allCases.first { $0.name == account["state"]?.text } ?? wanted
+      let present: AccountStatus = account.state ?? wanted
       let state: AccountStatus = !lift && wanted.weakens(present) ? present : wanted
       return JSONDocument(present: [
-        ("type", "change_account"), ("account", .string(name)), ("currency", account["currency"]),
+        ("type", "change_account"), ("account", .string(name)),
+        ("currency", account.currency.map { .string($0) }),
         ("state", .string(state.name)), ("lift", lift ? .bool(true) : nil),
-        ("expected_version", lift ? nil : account[basis.isRetry ? "expected_version" : "version"]),
+        ("expected_version", lift ? nil : account.version.map { .number("\($0)") }),
       ])
     }
     try await change.operation.make("group", [("operations", .array(legs))])
@@ -57,11 +56,10 @@ struct AccountRestriction: ParsableArguments {
   /// too, but not until an upgrade is finalized.
   private func checkedVersion(before wanted: AccountStatus) async throws -> UInt64? {
     // The node explains any refusal of the read when it gets the change.
-    let basis: AccountChange.Basis = try await change.basis(tolerating: [400, 403, 404])
-    guard !basis.isRetry,
-      let state = AccountStatus.allCases.first(where: { $0.name == basis.body?["state"]?.text }),
-      wanted.weakens(state)
-    else { return basis.version }
+    let basis: AccountChange.Basis? = try await change.bases(tolerating: [400, 403, 404]).first
+    guard basis?.isRetry == false, let state = basis?.state, wanted.weakens(state) else {
+      return basis?.version
+    }
     throw CommandFailure(
       .refused,
       "\(change.name.account.printable) is \(state.name), which is stricter than \(wanted.name), so"

@@ -38,7 +38,7 @@ struct AccountName: ParsableArguments {
     guard !NameText.trimmed(account).isEmpty else { throw ValidationError("specify an account.") }
   }
 
-  var path: String { "/v1/accounts/" + account.queryEncoded }
+  var path: String { LedgerClient.path(of: account) }
 }
 
 /// The limits and the metadata of an account.
@@ -186,13 +186,13 @@ struct AccountsSet: OperatorCommand {
     var version: UInt64?
     if let typed = try JSONDocument(metadata: limits.metadata)?.members {
       // The request replaces all pairs. Its version protects those that somebody sets meanwhile.
-      let basis: AccountChange.Basis = try await change.basis()
-      let kept: [JSONDocument.Member] = (basis.body?["metadata"]?.members ?? []).filter { pair in
+      let basis: AccountChange.Basis? = try await change.bases().first
+      let kept: [JSONDocument.Member] = (basis?.metadata ?? []).filter { pair in
         !typed.contains { $0.name.utf8.elementsEqual(pair.name.utf8) }
       }
       fields.removeAll { $0.0 == "metadata" }
       fields.append(("metadata", .object(kept + typed.filter { $0.value != "" })))
-      version = basis.version
+      version = basis?.version
     }
     try await change.make(fields, amounts: limits.amounts, version: version)
   }

@@ -30,8 +30,8 @@ struct CurrenciesList: OperatorCommand {
   var all = false
 
   func perform() async throws {
-    let currencies = (try await reading.get("/v1/currencies")["currencies"]?.elements ?? [])
-      .filter { all || $0["in_ledger"]?.bool == true }
+    let currencies = try await reading.withLedger { try await $0.allCurrencies() }
+      .filter { all || $0.value.inLedger }.map(\.json)
     guard !currencies.isEmpty else {
       return Terminal.note("The ledger has no currency yet; --all lists those of ISO 4217.")
     }

@@ -34,50 +34,51 @@ struct FindCommand: OperatorCommand {
     ]
     let query: [(String, String?)] = try search.query() + [("order", order.rawValue)]
     let count: Int = try await reading.list(
-      "operations", "/v1/operations", query, limit: limit, columns: columns, rows: Self.rows)
+      "operations", of: LedgerEvent.self, "/v1/operations", query, limit: limit, columns: columns,
+      rows: Self.rows)
     if count == 0 { Terminal.noteEmptyPeriod(query) }
   }
 
   /// Returns an operation's legs. The refund of a whole group gets one row for each payment in its
   /// entries.
-  private static func steps(of operation: JSONDocument) -> [JSONDocument] {
-    (operation["operations"]?.elements ?? [operation]).enumerated().flatMap { place, step in
-      var entries = (operation["entries"]?.elements ?? []).filter {
-        $0["member"]?.integer ?? 0 == place
-      }[...]
-      guard step["type"] == "refund", step["sender"] == nil, !entries.isEmpty else { return [step] }
+  private static func steps(of operation: LedgerEvent) throws -> [JSONDocument] {
+    try operation.legs().enumerated().flatMap { place, leg in
+      var entries: ArraySlice<LedgerEntry> = operation.entries.filter { $0.member ?? 0 == place }[
+        ...]
+      guard leg.value.type == "refund", leg.value.sender == nil, !entries.isEmpty else {
+        return [leg.json]
+      }
       var returned: [JSONDocument] = []
       while var entry = entries.popFirst() {
-        let isDebit = { (one: JSONDocument) in one["amount"]?.text?.first == "-" }
-        if let next = entries.first, !isDebit(next), next["account"] == entry["other_account"],
-          next["other_account"] == entry["account"]
+        if let next = entries.first, next.amount >= .zero, next.account == entry.otherAccount,
+          next.otherAccount == entry.account
         {
           entry = entries.removeFirst()
         }
-        let names = isDebit(entry) ? ["account", "other_account"] : ["other_account", "account"]
+        let isDebit: Bool = entry.amount < .zero
         returned.append(
           JSONDocument(present: [
-            ("type", step["type"]), ("sender", entry[names[0]]), ("receiver", entry[names[1]]),
-            ("amount", entry["amount"]?.text.map { .string($0.filter { $0 != "-" }) }),
-            ("currency", entry["currency"]), ("reference", step["reference"]),
+            ("type", "refund"), ("sender", .string(isDebit ? entry.account : entry.otherAccount)),
+            ("receiver", .string(isDebit ? entry.otherAccount : entry.account)),
+            ("amount", .string("\(isDebit ? .zero - entry.amount : entry.amount)")),
+            ("currency", .string(entry.currency)), ("reference", leg.json["reference"]),
           ]))
       }
       return returned
     }
   }
 
-  private static func rows(of operation: JSONDocument) -> [JSONDocument] {
-    let time = operation["event"]?["stamp"]?["corrected"]?.text.flatMap { Int64($0) }
-    return steps(of: operation).map { step in
-      JSONDocument(present: [
-        ("time", time.map { .string(TimeText.text(nanoseconds: $0, decimals: 3)) }),
-        ("transaction_id", operation["transaction_id"]), ("type", step["type"] ?? "hidden"),
-        ("code", operation["code"]), ("sender", step["sender"] ?? step["account"]),
-        ("receiver", step["receiver"]), ("amount", step["amount"]), ("currency", step["currency"]),
-        ("value_date", operation["value_date"]), ("principal", operation["principal"]),
-        ("reference", step["reference"] ?? operation["reference"]), ("force", step["force"]),
-        ("operation", step["operation"]),
-      ])
+  private static func rows(of found: WithJSON<LedgerEvent>) throws -> [JSONDocument] {
+    let operation: JSONDocument = found.json
+    let time: Int64? = found.value.correctedNanoseconds
+    return try steps(of: found.value).map { step in
+      JSONDocument(
+        present: [
+          ("time", time.map { .string(TimeText.text(nanoseconds: $0, decimals: 3)) }),
+          ("type", step["type"] ?? "hidden"), ("sender", step["sender"] ?? step["account"]),
+          ("reference", step["reference"] ?? operation["reference"]),
+        ] + ["transaction_id", "code", "value_date", "principal"].map { ($0, operation[$0]) }
+          + ["receiver", "amount", "currency", "force", "operation"].map { ($0, step[$0]) })
     }
   }
 }

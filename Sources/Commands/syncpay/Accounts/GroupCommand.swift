@@ -37,14 +37,7 @@ struct GroupCommand: OperatorCommand {
   @Option(help: "The amount that the legs with the amount 'rest' share.")
   var total: String?
 
-  @Option(help: "Free text.")
-  var reference: String?
-
-  @Option(
-    help: ArgumentHelp(
-      "A metadata pair. Repeatable. It can never be erased.", valueName: "key=value"))
-  var metadata: [String] = []
-
+  @OptionGroup var texts: StepTexts
   @OptionGroup var date: DateOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
@@ -67,11 +60,9 @@ struct GroupCommand: OperatorCommand {
       }
       body = body.setting(["total"], to: .string(total))
     }
-    if let reference { body = body.setting(["reference"], to: .string(reference)) }
-    if let pairs = try JSONDocument(metadata: metadata) {
-      body = body.setting(["metadata"], to: pairs)
+    for case (let name, let value?) in try texts.fields() + [date.field] {
+      body = body.setting([name], to: value)
     }
-    if case (let name, let day?) = date.field { body = body.setting([name], to: day) }
     let stated = body["transaction_id"]?.text
     guard stated == nil || operation.id ?? stated == stated else {
       throw ValidationError("--id differs from the file's transaction_id; specify only one.")

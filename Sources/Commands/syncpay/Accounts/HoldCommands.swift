@@ -28,33 +28,25 @@ struct HoldCommand: OperatorCommand {
   @Option(help: "Seconds after which the hold expires; default: never.")
   var timeoutSeconds: UInt32?
 
-  @Option(help: "Free text.")
-  var reference: String?
-
   @Option(help: "Reduce the amount to fit the limits of 'sender', 'receiver' or 'both'.")
   var balancing: String?
 
-  @Option(
-    help: ArgumentHelp(
-      "A metadata pair. Repeatable. It can never be erased.", valueName: "key=value"))
-  var metadata: [String] = []
-
+  @OptionGroup var texts: StepTexts
   @OptionGroup var force: ForceOption
   @OptionGroup var amounts: AmountOptions
   @OptionGroup var operation: OperationOptions
 
   func perform() async throws {
-    let texts = [
+    let names = [
       ("sender", sender), ("receiver", receiver), ("amount", amount), ("currency", currency),
-      ("reference", reference), ("balancing", balancing),
+      ("balancing", balancing),
     ]
     try await operation.make(
       "hold",
-      texts.map { ($0, $1.map(JSONDocument.string)) } + [
+      names.map { ($0, $1.map(JSONDocument.string)) } + [
         force.field,
         ("timeout_seconds", timeoutSeconds.map { .number(String($0)) }),
-        ("metadata", try JSONDocument(metadata: metadata)),
-      ], amounts: amounts)
+      ] + texts.fields(), amounts: amounts)
   }
 }
 
@@ -79,7 +71,7 @@ struct OriginalName: ParsableArguments {
   }
 }
 
-/// The texts of a capture, a void or a refund.
+/// The reference and the metadata of an operation.
 struct StepTexts: ParsableArguments {
   @Option(help: "Free text.")
   var reference: String?
@@ -263,11 +255,12 @@ struct HoldsCommand: OperatorCommand {
   func perform() async throws {
     guard let hold else {
       try await reading.list(
-        "holds", "/v1/holds", [("account", account)], limit: limit, columns: Self.columns)
+        "holds", of: LedgerHold.self, "/v1/holds", [("account", account)], limit: limit,
+        columns: Self.columns)
       return
     }
-    let found = try await reading.get(
+    let found: WithJSON<LedgerHold> = try await reading.get(
       "/v1/holds/" + hold.queryEncoded, [("member", member.map { String($0) })])
-    reading.nodes.show([found], columns: Self.columns)
+    reading.nodes.show([found.json], columns: Self.columns)
   }
 }

@@ -125,3 +125,8 @@ extension JSONDocument {
       })
   }
 }
+
+extension Optional where Wrapped: CustomStringConvertible {
+  /// The value in a table.
+  var cell: String { self?.description ?? "-" }
+}

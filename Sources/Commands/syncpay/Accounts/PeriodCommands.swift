@@ -1,7 +1,7 @@
 import TerminalKit
-import SyncpayClient
+package import SyncpayClient
 import ArgumentParser
-import Books
+package import Books
 import CommandKit
 import LedgerRecords
 import PlainText
@@ -39,53 +39,46 @@ struct TrialBalanceCommand: OperatorCommand, FormattedCommand {
         ("from", options.from?.description), ("through", options.through?.description),
         ("depth", options.depth.map { String($0) }), ("currency", options.currency),
       ] + options.selection.query
-    let balance = try await reading.nodes.read {
-      try await $0.trialBalance(filters + [("consistency", reading.consistency.rawValue)])
-    }
+    let balance = try await reading.withLedger { try await $0.trialBalance(filteredBy: filters) }
     options.show(balance, as: form ?? (reading.nodes.format == .json ? .json : .table))
   }
 }
 
-extension Reader {
+extension LedgerClient {
   /// Reads all pages of a trial balance.
-  fileprivate func trialBalance(_ filters: [(String, String?)]) async throws -> TrialBalance {
-    let unreadable = CommandFailure(.refused, "the node's response is not a trial balance.")
-    var all = [TrialBalance.Row]()
-    var cursor = String?.none
-    while true {
-      let page = try await get(
-        "/v1/trial-balance", filters + [("limit", "10000"), ("cursor", cursor)])
-      func rows(_ name: String) throws -> [TrialBalance.Row] {
-        try (page[name]?.elements ?? []).map { row in
-          guard let read = TrialBalance.Row({ row[$0]?.text }) else { throw unreadable }
-          return read
-        }
-      }
-      all += try rows("rows")
-      if let next = page["next_cursor"]?.text {
-        guard exchange(&cursor, with: next) != next else { throw unreadable }
-        continue
-      }
-      let days = ["from", "through"].compactMap { page[$0]?.text.flatMap { Day(text: $0.utf8) } }
-      guard days.count == 2, days[0] <= days[1] else { throw unreadable }
-      var balance = TrialBalance(of: days[0]...days[1])
-      balance.rows = all
-      balance.totals = try rows("totals")
-      balance.sequence = UInt64(clamping: page["sequence"]?.integer ?? 0)
-      balance.ledger = page["ledger"]?.text
-      balance.zone = page["zone"]?.text
-      func given(_ name: String) -> String? { filters.first { $0.0 == name }?.1 }
-      balance.depth = given("depth").flatMap { Int($0) }
-      balance.currency = given("currency")
-      balance.pattern = given("pattern")
-      balance.names = page["filter"]?["accounts"]?.elements?.compactMap(\.text) ?? []
-      balance.prefixes =
-        page["filter"]?["prefixes"]?.elements?.compactMap(\.text) ?? [given("prefix") ?? ""]
-      if let id = page["closed_by"]?["transaction_id"]?.text {
-        balance.closedBy = (id, UInt64(clamping: page["closed_by"]?["sequence"]?.integer ?? 0))
-      }
-      return balance
+  fileprivate func trialBalance(filteredBy filters: Query) async throws -> TrialBalance {
+    var rows: [TrialBalance.Row] = []
+    var last: JSONDocument = .null
+    try await forEachPage(of: "rows", at: "/v1/trial-balance", filters, pageSize: 10_000) {
+      rows += $0 as [TrialBalance.Row]
+      last = $1
+      return true
     }
+    let page = try TrialBalanceResponse(reading: last)
+    let days: [Day] = try [page.from, page.through].map(Day.init(inResponse:))
+    guard days[0] <= days[1] else {
+      throw CommandFailure(.refused, "the node's response is not a trial balance.")
+    }
+    var balance = TrialBalance(of: days[0]...days[1])
+    balance.rows = rows
+    balance.totals = try page.totals.map(TrialBalance.Row.init(reading:))
+    balance.sequence = UInt64(clamping: page.sequence)
+    balance.ledger = page.ledger
+    balance.zone = page.zone
+    func given(_ name: String) -> String? { filters.first { $0.0 == name }?.1 }
+    balance.depth = given("depth").flatMap { Int($0) }
+    balance.currency = given("currency")
+    balance.pattern = given("pattern")
+    balance.names = page.filter?.accounts ?? []
+    balance.prefixes = page.filter?.prefixes ?? [given("prefix") ?? ""]
+    balance.closedBy = page.closedBy.map { ($0.transactionID, UInt64(clamping: $0.sequence)) }
+    return balance
+  }
+}
+
+extension TrialBalance.Row: Response {
+  package init(reading json: JSONDocument) throws(FieldError) {
+    self = try require(Self { json[$0]?.text })
   }
 }
 
@@ -111,12 +104,12 @@ struct PeriodShow: OperatorCommand {
   @OptionGroup var reading: ReadOptions
 
   func perform() async throws {
-    let periods = try await reading.get("/v1/periods", [])
-    guard reading.nodes.format == .table else { return Terminal.data(periods.description) }
-    let state =
-      periods["closed_through"]?.text.map { "are closed through \($0)" } ?? "have no closed day"
-    Terminal.line("The books \(state). Their zone is \(periods["zone"]?.text ?? "").".printable)
-    guard let closings = periods["closings"]?.elements, !closings.isEmpty else { return }
+    let found: WithJSON<PeriodsResponse> = try await reading.get("/v1/periods")
+    guard reading.nodes.format == .table else { return Terminal.data(found.json.description) }
+    let state = found.value.closedThrough.map { "are closed through \($0)" } ?? "have no closed day"
+    Terminal.line("The books \(state). Their zone is \(found.value.zone).".printable)
+    let closings: [JSONDocument] = try found.json.field("closings")
+    guard !closings.isEmpty else { return }
     reading.nodes.show(
       closings, columns: ["through", "zone", "transaction_id", "sequence", "time"])
   }
@@ -157,7 +150,7 @@ struct PeriodClose: OperatorCommand {
     guard !yes, !operation.dryRun, let shown = try await askForConfirmation() else {
       return try await close(unchangedSince: unchangedSince)
     }
-    let present = try await operation.nodes.read { try await figures(of: shown.period, $0) }
+    let present = try await operation.nodes.withLedger { try await figures(of: shown.period, $0) }
     guard present.rows == shown.rows, present.zone == shown.zone else {
       show(present)
       throw CommandFailure(.refused, "the figures have changed meanwhile. Nothing was closed.")
@@ -174,8 +167,10 @@ struct PeriodClose: OperatorCommand {
       ])
   }
 
-  private func figures(of days: ClosedRange<Day>, _ reader: Reader) async throws -> TrialBalance {
-    try await reader.trialBalance([
+  private func figures(of days: ClosedRange<Day>, _ ledger: LedgerClient) async throws
+    -> TrialBalance
+  {
+    try await ledger.trialBalance(filteredBy: [
       ("from", "\(days.lowerBound)"), ("through", "\(days.upperBound)"), ("depth", "1"),
     ])
   }
@@ -189,17 +184,16 @@ struct PeriodClose: OperatorCommand {
 
   /// Returns the figures that the user has confirmed, or nil if the days are closed already.
   private func askForConfirmation() async throws -> TrialBalance? {
-    let balance = try await operation.nodes.read { reader -> TrialBalance? in
-      let periods = try await reader.get("/v1/periods")
-      let first =
-        periods["closed_through"]?.text.flatMap { Day(text: $0.utf8) }.map { $0 + 1 } ?? .first
+    let balance = try await operation.nodes.withLedger { ledger -> TrialBalance? in
+      let periods: PeriodsResponse = try await ledger.periods()
+      let first: Day = try periods.closedThrough.map { try Day(inResponse: $0) + 1 } ?? .first
       // Otherwise this repeats a closing, or the node rejects it.
       guard first <= through else { return nil }
-      if let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) }), today <= through {
+      if try Day(inResponse: periods.today) <= through {
         throw CommandFailure(
           .refused, "\(through) is not over in the time zone of the books. Nothing was closed.")
       }
-      return try await figures(of: first...through, reader)
+      return try await figures(of: first...through, ledger)
     }
     guard let balance else { return nil }
     show(balance)

@@ -26,37 +26,32 @@ struct ShowCommand: OperatorCommand {
   var id: String
 
   func perform() async throws {
-    let operation = try await reading.get("/v1/operations/" + id.queryEncoded)
-    let members = operation["operations"]?.elements
-    let places = (members ?? [operation]).enumerated().filter { $1["type"] == "hold" }.map(\.offset)
-    guard operation["status"] == "applied", !places.isEmpty else {
-      return reading.nodes.show(operation: operation)
-    }
-    let (holds, later, isComplete) = try await reading.nodes.read { reader in
-      var holds: [JSONDocument] = []
+    let event: LedgerEvent = try await reading.get("/v1/operations/" + id.queryEncoded)
+    let operation: JSONDocument = event.document
+    let isGroup: Bool = event.type == "group"
+    let places: [Int] = try event.legs().enumerated().filter { $1.value.type == "hold" }.map(
+      \.offset)
+    guard event.isApplied, !places.isEmpty else { return reading.nodes.show(operation: operation) }
+    let (holds, later, isComplete) = try await reading.withLedger { ledger in
+      var holds: [WithJSON<LedgerHold>] = []
       for place in places {
-        let query = [
-          ("member", members.map { _ in "\(place)" }),
-          ("consistency", reading.consistency.rawValue),
-        ]
-        let answer = try await reader.answer("/v1/holds/" + id.queryEncoded, query, or: [403, 404])
-        if answer.isSuccess, let hold = answer.body { holds.append(hold) }
+        let hold: WithJSON<LedgerHold>? = try await ledger.get(
+          "/v1/holds/" + id.queryEncoded, [("member", isGroup ? "\(place)" : nil)],
+          unless: [403, 404])
+        if let hold { holds.append(hold) }
       }
-      let (ends, isComplete) = try await steps(after: operation, naming: holds, reader)
+      let (ends, isComplete) = try await steps(after: event, naming: holds.map(\.value), ledger)
       // An adjustment may change no sum, and a forced capture may follow the hold's end.
-      let query: [(String, String?)] = [("original", id), ("order", "asc"), ("limit", "1000")]
-      let page: JSONDocument? = try await reader.answer(
-        "/v1/operations", query, or: [400, 403, 404, 405, 503]
-      ).body
-      let known: Set<JSONDocument?> = Set(ends.map { $0["sequence"] })
-      let others: [JSONDocument] = steps(of: page?["operations"]).filter {
-        !known.contains($0["sequence"])
+      let query: LedgerClient.Query = [("original", id), ("order", "asc"), ("limit", "1000")]
+      let page: JSONDocument? = try await ledger.get(
+        "/v1/operations", query, unless: [400, 403, 404, 405, 503])
+      let known = Set(ends.map(\.sequence))
+      let others: [Step] = try steps(of: page?.field("operations") ?? []).filter {
+        !known.contains($0.sequence)
       }
-      let later: [JSONDocument] = (ends + others).sorted {
-        $0["sequence"]?.integer ?? 0 < $1["sequence"]?.integer ?? 0
-      }
+      let later: [JSONDocument] = (ends + others).sorted { $0.sequence < $1.sequence }.map(\.json)
       // Without the search, nothing proves that there was no adjustment or late capture.
-      return (holds, later, isComplete && page?["next_cursor"] == .null)
+      return (holds.map(\.json), later, isComplete && page?["next_cursor"] == .null)
     }
     guard reading.nodes.format == .table else {
       let whole = operation.setting(["holds"], to: .array(holds))
@@ -67,10 +62,10 @@ struct ShowCommand: OperatorCommand {
     reading.nodes.show(operation: operation)
     Terminal.line("")
     let columns = ["state", "amount", "captured", "remaining", "currency", "expires"]
-    reading.nodes.show(holds, columns: (members == nil ? [] : ["member"]) + columns)
+    reading.nodes.show(holds, columns: (isGroup ? ["member"] : []) + columns)
     if !later.isEmpty {
       Terminal.line("")
-      let names = ["sequence", "transaction_id", "type"] + (members == nil ? [] : ["member"])
+      let names = ["sequence", "transaction_id", "type"] + (isGroup ? ["member"] : [])
       reading.nodes.show(later, columns: names + ["amount", "currency"], ifPresent: ["force"])
     }
     if !isComplete {
@@ -78,47 +73,47 @@ struct ShowCommand: OperatorCommand {
     }
   }
 
-  /// Returns the applied steps among some events that name one of the holds.
-  private func steps(of events: JSONDocument?) -> [JSONDocument] {
-    var found: [JSONDocument] = []
-    for event in events?.elements ?? [] where event["status"] == "applied" {
-      for step in event["operations"]?.elements ?? [event] where step["hold"]?.text == id {
-        let fields = ["type", "member", "amount", "currency", "final", "force"].map {
-          ($0, step[$0])
-        }
-        let place = [
-          ("sequence", event["event"]?["sequence"]), ("transaction_id", event["transaction_id"]),
+  /// An applied operation or leg that names one of the holds.
+  private typealias Step = (sequence: UInt64, endsHold: Bool, json: JSONDocument)
+
+  private func steps(of events: [LedgerEvent]) throws -> [Step] {
+    try events.filter(\.isApplied).flatMap { event in
+      try event.legs().filter { $0.value.hold == id }.map { leg in
+        let place: [(String, JSONDocument?)] = [
+          ("sequence", .number("\(event.sequence)")),
+          ("transaction_id", .string(event.transactionID)),
         ]
-        found.append(JSONDocument(present: place + fields))
+        let fields = ["type", "member", "amount", "currency", "final", "force"].map {
+          ($0, leg.json[$0])
+        }
+        let endsHold: Bool = ["void", "expiry"].contains(leg.value.type) || leg.value.final == true
+        return (event.sequence, endsHold, JSONDocument(present: place + fields))
       }
     }
-    return found
   }
 
   /// Returns the applied captures, voids and expiries of the holds, from the feed.
   private func steps(
-    after operation: JSONDocument, naming holds: [JSONDocument], _ reader: Reader
-  ) async throws -> ([JSONDocument], isComplete: Bool) {
-    guard holds.contains(where: { $0["state"] != "open" || $0["remaining"] != $0["amount"] }) else {
+    after operation: LedgerEvent, naming holds: [LedgerHold], _ ledger: LedgerClient
+  ) async throws -> ([Step], isComplete: Bool) {
+    guard holds.contains(where: { $0.state != "open" || $0.remaining != $0.amount }) else {
       return ([], true)
     }
-    var found = [JSONDocument]()
-    var after = operation["event"]?["sequence"]?.integer ?? 0
+    var found: [Step] = []
     // A group may end its own holds.
-    after -= 1
+    var after = Int(clamping: operation.sequence) - 1
     for _ in 0..<Self.pageCountMax {
-      let query = [
+      let query: LedgerClient.Query = [
         ("after", "\(after)"), ("type", "capture,void,expiry,group"), ("limit", "1000"),
         ("entries", "false"),
       ]
-      let page = try await reader.answer("/v1/events", query, or: [403]).body
-      guard let next = page?["next"]?.integer else { break }
-      found += steps(of: page?["events"])
-      let endedCount = found.count {
-        ["void", "expiry"].contains($0["type"]?.text) || $0["final"]?.bool == true
+      guard let page: FeedResponse = try await ledger.get("/v1/events", query, unless: [403])
+      else { break }
+      found += try steps(of: page.events)
+      guard page.next > after, found.count(where: \.endsHold) < holds.count else {
+        return (found, true)
       }
-      guard next > after, endedCount < holds.count else { return (found, true) }
-      after = next
+      after = page.next
     }
     return (found, false)
   }

@@ -27,7 +27,7 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
   func perform() async throws {
     let period = try options.period()
     let days = try options.days()
-    let found = try await reading.get(
+    let found: StatementResponse = try await reading.get(
       "/v1/accounts/\(options.name.queryEncoded)/statement",
       [
         ("currency", options.currency), ("dates", days.map { _ in "value" }),
@@ -35,9 +35,8 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
         ("to", days?.upperBound.description ?? TimeText.exact(period.upperBound)),
       ])
     let unreadable = CommandFailure(.refused, "the node's response is not a statement.")
-    guard let decimals = found["decimals"]?.integer,
-      let currency = Currency(code: options.currency.utf8, exponent: decimals),
-      let opening = AccountSums({ found["opening"]?[$0]?.text })
+    guard let currency = Currency(code: options.currency.utf8, exponent: found.decimals),
+      let opening = AccountSums({ found.opening[$0]?.text })
     else { throw unreadable }
     let key = AccountKey(name: Array(options.name.utf8), currency: currency)
     func entry(_ row: JSONDocument?) throws -> BookEntry {
@@ -45,31 +44,29 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
       guard let read else { throw unreadable }
       return read
     }
-    func entries(_ name: String) throws -> [BookEntry] {
-      try (found[name]?.elements ?? []).map(entry)
-    }
     let format = form ?? (reading.nodes.format == .json ? .json : .table)
-    let sandboxTime: Int64? = found["sandbox_time"]?.text.flatMap { try? TimeText.nanoseconds($0) }
+    let sandboxTime: Int64? = found.sandboxTime.flatMap { try? TimeText.nanoseconds($0) }
     if let days {
-      let isFinal = found["final"]?.bool == true
+      guard let isFinal = found.final else { throw unreadable }
       var dated = Statement(
-        of: key, days: days, isFinal: isFinal, opening: opening.balance, try entries("entries"))
+        of: key, days: days, isFinal: isFinal, opening: opening.balance,
+        try found.entries.map(entry))
       dated.sandboxTime = sandboxTime
       return try options.show(dated, as: format)
     }
     var statement = Statement(of: key, period: period, opening: opening)
-    statement.entries = try entries("entries")
-    statement.uncertain = try entries("uncertain")
-    statement.openHolds = try (found["open_holds"]?.elements ?? []).map { row in
+    statement.entries = try found.entries.map(entry)
+    statement.uncertain = try found.uncertain.map(entry)
+    statement.openHolds = try found.openHolds.map { row in
       guard let hold = OpenHold(try entry(row["entry"]), remaining: row["remaining"]?.text) else {
         throw unreadable
       }
       return hold
     }
-    statement.hasBackdated = found["backdated"]?.bool == true
+    statement.hasBackdated = found.backdated == true
     statement.sandboxTime = sandboxTime
     let now = sandboxTime ?? Int64(time(nil)) * 1_000_000_000
-    let isComplete = found["complete"]?.bool ?? (period.upperBound <= now)
+    let isComplete = found.complete ?? (period.upperBound <= now)
     statement.finish(at: isComplete ? .max : min(now, period.upperBound - 1))
     try options.show(statement, as: format)
   }

@@ -74,7 +74,7 @@ struct TypedFields {
     var code = operation["currency"]?.text ?? Currency.usd.code
     if let original = operation["hold"]?.text ?? operation["payment"]?.text {
       code =
-        try await nodes.read {
+        try await nodes.withLedger {
           try await Self.currency(of: original, member: operation["member"], $0)
         } ?? "in its currency"
     }
@@ -84,15 +84,13 @@ struct TypedFields {
   }
 
   /// Returns nil if the client can learn it neither by reading nor by a dry run.
-  private static func currency(of original: String, member: JSONDocument?, _ reader: Reader)
+  private static func currency(of original: String, member: JSONDocument?, _ ledger: LedgerClient)
     async throws -> String?
   {
-    let found = try await reader.answer(
-      "/v1/operations/" + original.queryEncoded, [], or: [400, 403, 404]
-    ).body
-    let step =
-      member?.integer.map { found?["operations"]?.elements?.dropFirst(max($0, 0)).first } ?? found
-    if let code = step?["currency"]?.text { return code }
+    let legs = try await ledger.readableOperation(original)?.legs()
+    if let code = legs?.dropFirst(max(member?.integer ?? 0, 0)).first?.value.currency {
+      return code
+    }
     let lines: [OperationLine] = [("capture", "hold"), ("refund", "payment")].map { type, field in
       OperationLine(
         JSONDocument(present: [
@@ -100,7 +98,7 @@ struct TypedFields {
           ("transaction_id", .string(TransactionID.random().text)),
         ]))
     }
-    return try await reader.ledger.trials(of: lines, isBrief: false)
+    return try await ledger.trials(of: lines, isBrief: false)
       .compactMap { $0?.document["currency"]?.text }.first
   }
 }
@@ -115,17 +113,6 @@ extension NodeOptions {
 
   /// Returns the currencies that the ledger has, or none if no node says them soon.
   func currencies() async -> CurrencyList {
-    let response: JSONDocument? = try? await brief.read { try await $0.get("/v1/currencies") }
-    return CurrencyList(defined: response ?? .null)
-  }
-}
-
-extension CurrencyList {
-  /// Creates the currencies outside ISO 4217 in a response to `GET /v1/currencies`.
-  init(defined response: JSONDocument) {
-    self.init(
-      (response["currencies"]?.elements ?? []).filter { $0["iso_4217"]?.bool == false }.compactMap {
-        Currency(code: ($0["currency"]?.text ?? "").utf8, exponent: $0["decimals"]?.integer ?? -1)
-      })
+    (try? await brief.withLedger { try await $0.definedCurrencies() }) ?? CurrencyList()
   }
 }

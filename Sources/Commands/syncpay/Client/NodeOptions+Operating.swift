@@ -16,16 +16,21 @@ extension NodeOptions {
     }
   }
 
+  /// Reads a resource of the cluster, from the leader if it responds.
+  func look<Value: Response>(_ path: String) async throws -> Value {
+    try await operate { try await $0.look(path) }
+  }
+
   /// Sends a request until it is carried out, and prints the result.
   func carryOut(_ request: NodeRequest, _ sentence: String) async throws {
     show(done: try await operate { try await $0.send(request) }, sentence)
   }
 
   /// Prints the response to a request that was carried out.
-  func show(done answer: JSONDocument, _ sentence: String) {
+  func show(done answer: WithJSON<DoneResponse>, _ sentence: String) {
     switch format {
-    case .table: Terminal.line("\(sentence) (as of index \(answer["index"]?.text ?? "?")).")
-    case .json: Terminal.line(answer.description)
+    case .table: Terminal.line("\(sentence) (as of index \(answer.value.index)).")
+    case .json: Terminal.line(answer.json.description)
     }
   }
 }

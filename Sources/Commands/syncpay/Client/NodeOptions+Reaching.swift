@@ -31,12 +31,24 @@ extension NodeOptions {
 }
 
 extension NodeOptions {
-  /// Runs `body` with a reader for the nodes.
-  func read<Result>(_ body: (Reader) async throws -> Result) async throws -> Result {
+  /// Runs `body` with a client of the nodes that respond. Without `waits`, it fails at once if none
+  /// does.
+  func withLedger<Result>(
+    _ consistency: Consistency = .linearizable, waits: Bool = false,
+    _ body: (LedgerClient) async throws -> Result
+  ) async throws -> Result {
     try await withClient { client in
-      let view = try await reach(client)
+      let view: ClusterView = waits ? try await reachOne(client) : try await reach(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      return try await body(Reader(client: client, nodes: view.nodes, timeout: timeoutDuration))
+      return try await body(ledger(client, view.nodes, consistency))
     }
+  }
+
+  func ledger(_ client: NodeClient, _ nodes: [NodeAddress], _ consistency: Consistency)
+    -> LedgerClient
+  {
+    LedgerClient(
+      client, seeds: nodes, isPinned: true, timeout: timeoutDuration,
+      consistency: consistency.rawValue)
   }
 }

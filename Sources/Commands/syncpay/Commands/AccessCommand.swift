@@ -72,7 +72,7 @@ struct AccessSet: OperatorCommand {
         "rules": .array(rules.map { .string($0) }),
       ])
     let what = rules.isEmpty ? "nothing" : rules.joined(separator: ", ")
-    let before: JSONDocument? = try? await nodes.operate { try await $0.look("/v1/access") }
+    let before: JSONDocument? = try? await nodes.look("/v1/access")
     try await nodes.carryOut(request, "\(principal) may \(what)".printable)
     guard before?["principals"]?.elements?.isEmpty == true, !rules.isEmpty else { return }
     Terminal.complain(
@@ -84,8 +84,8 @@ struct AccessSet: OperatorCommand {
 extension NodeOptions {
   /// Prints one of the lists of `GET /v1/access`.
   func list(_ name: String, columns: [String], empty: String) async throws {
-    let body = try await operate { try await $0.look("/v1/access") }
-    let elements = body[name]?.elements ?? []
+    let body: JSONDocument = try await look("/v1/access")
+    let elements: [JSONDocument] = try body.field(name)
     switch format {
     case .json: for element in elements { Terminal.data(element.description) }
     case .table:
@@ -93,10 +93,9 @@ extension NodeOptions {
       var table = TextTable(columns.map { TextTable.Column($0) })
       for element in elements {
         table.add(
-          columns.map { column in
-            let value = element[column]
-            let texts = value?.elements?.compactMap(\.text).joined(separator: ", ")
-            return (texts ?? value?.text ?? "-").printable
+          try columns.map { column in
+            let value: JSONDocument = try element.field(column)
+            return (value.elements ?? [value]).map(\.cell).joined(separator: ", ").printable
           })
       }
       Terminal.show(table)

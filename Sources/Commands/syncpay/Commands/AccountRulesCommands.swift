@@ -63,13 +63,13 @@ struct PolicyLenient: OperatorCommand {
 
 extension AccountRules {
   /// Sets the rules, and returns the last response.
-  func set(with client: OperatorClient) async throws -> JSONDocument {
-    var answer: JSONDocument = .null
+  func set(with client: OperatorClient) async throws -> WithJSON<DoneResponse> {
+    var answers: [WithJSON<DoneResponse>] = []
     for (key, value) in values {
       let body: JSONDocument = ["key": .string(key.name), "value": .string(key.text(of: value))]
-      answer = try await client.send(.post("/v1/policy", body))
+      answers.append(try await client.send(.post("/v1/policy", body)))
     }
-    return answer
+    return answers[answers.count - 1]
   }
 }
 
@@ -86,28 +86,21 @@ extension NodeOptions {
     var first: [String] = []
     var count: Int = 0
     do {
-      try await read { reader in
-        let query: [(String, String?)] = [("consistency", Consistency.linearizable.rawValue)]
-        let rules = try PolicyGet.rules(
-          try await reader.get("/v1/policy", query), key: PolicyKey.accountsOpen.name)
-        let sparesUnopened: Bool = rules[0]["value"]?.text == AccountRules.safe.rawValue
-        try await reader.forEachPage(of: "accounts", at: "/v1/accounts", [("limit", "1000")]) {
-          page in
-          for account in page
-          where account["floor"] == .null && account["available"]?.text?.first == "-"
-            && !(sparesUnopened && account["opened"]?.bool == false)
-          {
-            count += 1
-            let texts: [String] = ["account", "available", "currency"].map {
-              account[$0]?.text ?? ""
-            }
-            if first.count < 100 { first.append("  " + texts.joined(separator: "  ").printable) }
-          }
-          return true
+      try await withLedger { ledger in
+        let rules: RulesResponse = try await ledger.get("/v1/policy")
+        let sparesUnopened: Bool =
+          try rules.rule(PolicyKey.accountsOpen.name).value == AccountRules.safe.rawValue
+        for try await account in ledger.accounts()
+        where account.floor == nil && account.sums.available < .zero
+          && !(sparesUnopened && account.isUnopened)
+        {
+          count += 1
+          let line: String = "  \(account.name)  \(account.sums.available)  \(account.currency)"
+          if first.count < 100 { first.append(line.printable) }
         }
       }
     } catch {
-      let reason: String = (error as? CommandFailure)?.message ?? "\(error)"
+      let reason: String = CommandFailure(any: error).message
       return Terminal.complain(
         "warning: negative accounts without a floor can no longer pay. They cannot be listed:"
           + " \(reason)"

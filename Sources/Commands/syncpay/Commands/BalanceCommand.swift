@@ -23,10 +23,7 @@ struct BalanceCommand: OperatorCommand {
       """,
       page: "API"))
 
-  @OptionGroup var nodes: NodeOptions
-
-  @Option(help: "How recent the response must be: linearizable or local.")
-  var consistency: Consistency = .linearizable
+  @OptionGroup var reading: ReadOptions
 
   @Option(help: "Only balances in this currency.", transform: { $0.uppercased() })
   var currency: String?
@@ -35,91 +32,37 @@ struct BalanceCommand: OperatorCommand {
   var accounts: [String] = []
 
   func perform() async throws {
-    let rows = try await nodes.read { reader in
-      guard !accounts.isEmpty else { return try await all(reader) }
-      var rows: [LedgerRow] = []
-      for typed in accounts {
-        let account = NameText.trimmed(typed)
-        let found = try await balances(of: account, reader)
-        if found.isEmpty {
-          let place = currency.map { " in \($0)" } ?? ""
-          Terminal.note("There is no account \(account)\(place).".printable)
-        }
+    let rows: [LedgerAccount] = try await reading.withLedger { ledger in
+      guard !accounts.isEmpty else {
+        return try await ledger.accounts(currency: currency).reduce(into: []) { $0.append($1) }
+          .sorted { $0.currency < $1.currency }
+      }
+      var rows: [LedgerAccount] = []
+      for name in accounts.map(NameText.trimmed) {
+        let found: [LedgerAccount] = try await ledger.accounts(named: [name], currency: currency)
         rows += found
+        // The list omits a name that the client may not read, and the single read refuses it.
+        if found.isEmpty, try await ledger.account(name, currency: currency) == nil {
+          Terminal.note(
+            "There is no account \(name)\(currency.map { " in \($0)" } ?? "").".printable)
+        }
       }
       return rows
     }
-    switch nodes.format {
-    case .table: Terminal.show(Self.table(rows))
-    case .json: for row in rows { Terminal.data(row.json.description) }
-    }
-  }
-
-  private func isWanted(_ row: LedgerRow) -> Bool { currency ?? row.currency == row.currency }
-
-  private func all(_ reader: Reader) async throws -> [LedgerRow] {
-    var (rows, cursor) = ([LedgerRow](), String?.none)
-    repeat {
-      let page = try await reader.get(
-        "/v1/accounts",
-        [
-          ("currency", currency), ("cursor", cursor), ("limit", "\(TransactionPage.limitMax)"),
-          ("consistency", consistency.rawValue),
-        ])
-      rows += LedgerRow.all(in: page)
-      cursor = try TransactionPage(page).cursor(after: cursor)
-    } while cursor != nil
-    return rows.sorted { $0.currency < $1.currency }
-  }
-
-  private func balances(of account: String, _ reader: Reader) async throws -> [LedgerRow] {
-    var rows: [LedgerRow] = []
-    for row in try await reader.ledger(account: account, consistency)
-    where row.account == account && isWanted(row) {
-      let answer = try await reader.answer(
-        "/v1/accounts/" + account.queryEncoded,
-        [("currency", row.currency), ("consistency", consistency.rawValue)], or: [404])
-      rows.append(answer.isSuccess ? answer.body.map(LedgerRow.init) ?? row : row)
-    }
-    return rows
-  }
-
-  static func table(_ rows: [LedgerRow]) -> TextTable {
     var table = TextTable([
       .init("account"), .init("cur"), .init("balance", .right), .init("available", .right),
     ])
-    for row in rows { table.add([row.account, row.currency, row.balance, row.available ?? "-"]) }
-    return table
-  }
-}
-
-extension Reader {
-  /// The balances of one account, or of all accounts; reads all pages if the node sends pages.
-  func ledger(
-    account: String?, _ consistency: Consistency = .linearizable
-  ) async throws -> [LedgerRow] {
-    var rows: [LedgerRow] = []
-    var cursor: String?
-    repeat {
-      let body = try await get(
-        "/get_ledger",
-        [("account", account), ("cursor", cursor), ("consistency", consistency.rawValue)])
-      rows += LedgerRow.all(in: body)
-      let next = body["next_cursor"]?.text
-      guard next != cursor else { break }
-      cursor = next
-    } while cursor != nil
-    return rows
-  }
-}
-
-extension LedgerRow {
-  fileprivate var json: JSONDocument {
-    [
-      "account": .string(account),
-      "currency": .string(currency),
-      "balance": .string(balance),
-      "available": available.map { .string($0) } ?? .null,
-    ]
+    for row in rows {
+      let cells: [String] = [
+        row.name, row.currency, "\(row.sums.balance)", "\(row.sums.available)",
+      ]
+      guard reading.nodes.format == .json else {
+        table.add(cells)
+        continue
+      }
+      let fields = zip(["account", "currency", "balance", "available"], cells)
+      Terminal.data(JSONDocument(present: fields.map { ($0, .string($1)) }).description)
+    }
+    if reading.nodes.format == .table { Terminal.show(table) }
   }
 }

@@ -43,8 +43,8 @@ struct ClockStep: OperatorCommand {
   @OptionGroup var nodes: NodeOptions
 
   func perform() async throws {
-    let body = try await nodes.operate { try await $0.look("/v1/policy") }
-    let era = try PolicyGet.rules(body, key: "clock.era").first?["value"]?.text.flatMap { Int($0) }
+    let rules: RulesResponse = try await nodes.look("/v1/policy")
+    let era: Int? = try rules.rule("clock.era").value.flatMap { Int($0) }
     let next = String((era ?? 0) + 1)
     let request = NodeRequest.post(
       "/v1/policy",
@@ -77,11 +77,11 @@ struct ClockShow: OperatorCommand {
     let (_, reports) = try await nodes.withClient { client in
       try await NodeReport.members(of: nodes, client)
     }
-    let clocks = reports.map(NodeClockView.init)
+    let clocks = reports.map { NodeClockView(name: $0.name, clock: $0.clock, reason: $0.reason) }
     let matrix = OffsetMatrix(clocks)
     let refusals = reports.flatMap(Self.refusals)
     switch nodes.format {
-    case .json: Terminal.data(Self.json(clocks, matrix.findings + refusals).description)
+    case .json: Terminal.data(Self.json(reports, matrix.findings + refusals).description)
     case .table: show(clocks, matrix, refusals)
     }
     guard clocks.contains(where: \.isReachable) else {
@@ -98,10 +98,9 @@ struct ClockShow: OperatorCommand {
 
   /// Events that the node refused because of their stamps, as sentences.
   private static func refusals(_ report: NodeReport) -> [String] {
-    (report.status?["stamps_refused"]?.elements ?? []).map { refused in
-      "\(report.name) has refused \(refused["count"]?.text ?? "?") events of "
-        + "\(refused["node"]?.text ?? "?"), with timestamps up to "
-        + "\(ClockUnits.time(refused["ahead_max"])) ahead of its clock."
+    (report.status?.value.stampsRefused ?? []).map {
+      "\(report.name) has refused \($0.count) events of \($0.node), with timestamps up to "
+        + "\(ClockUnits.time($0.aheadMax)) ahead of its clock."
     }
   }
 
@@ -133,15 +132,10 @@ struct ClockShow: OperatorCommand {
     return table
   }
 
-  private static func json(_ clocks: [NodeClockView], _ findings: [String]) -> JSONDocument {
+  private static func json(_ reports: [NodeReport], _ findings: [String]) -> JSONDocument {
     [
       "nodes": .array(
-        clocks.map {
-          [
-            "node": .string($0.name),
-            "clock": $0.clock ?? .null,
-          ]
-        }),
+        reports.map { ["node": .string($0.name), "clock": $0.status?.json["clock"] ?? .null] }),
       "findings": .array(findings.map { .string($0) }),
     ]
   }
@@ -150,37 +144,23 @@ struct ClockShow: OperatorCommand {
 /// The clock of one node as the node reports it.
 struct NodeClockView {
   let name: String
-  let clock: JSONDocument?
-  private let reason: String
-
-  init(_ report: NodeReport) {
-    name = report.name
-    clock = report.status?["clock"]
-    reason = report.reason
-  }
-
-  init(name: String, clock: JSONDocument?) {
-    self.name = name
-    self.clock = clock
-    reason = ""
-  }
+  let clock: ClockResponse?
+  var reason: String = ""
 
   var isReachable: Bool { clock != nil }
-  var status: String { clock?["status"]?.text ?? "unreachable" }
-  var sources: [JSONDocument] { clock?["sources"]?.elements ?? [] }
+  var status: String { clock?.status ?? "unreachable" }
+  var sources: [TimeSourceResponse] { clock?.sources ?? [] }
 
   var row: [String] {
     guard let clock else {
       return [name, "unreachable", reason] + Array(repeating: "-", count: 9)
     }
-    func text(_ key: String) -> String { clock[key]?.text ?? "-" }
-    func ppm(_ key: String) -> String { ClockUnits.partsPerMillion(clock[key]?.integer) }
     return [
-      name, status, text("reference"), ClockUnits.time(clock["correction"], signed: true),
-      "± " + ClockUnits.bound(clock["bound"]), ppm("bound_growth_ppb"),
-      ppm("drift_ppb"), ClockUnits.time(clock["residual"], signed: true),
-      clock["void_after"]?.double.map { "\(Int($0)) s" } ?? "-", text("epoch"), text("steps"),
-      text("pauses"),
+      name, status, clock.reference, ClockUnits.time(clock.correction, signed: true),
+      "± " + ClockUnits.bound(clock.bound), ClockUnits.partsPerMillion(clock.boundGrowthPpb),
+      ClockUnits.partsPerMillion(clock.driftPpb), ClockUnits.time(clock.residual, signed: true),
+      clock.voidAfter.map { "\($0.nanoseconds / 1_000_000_000) s" }.cell, "\(clock.epoch)",
+      clock.steps.cell, clock.pauses.cell,
     ]
   }
 
@@ -195,26 +175,17 @@ struct NodeClockView {
     return table
   }
 
-  private static func row(_ source: JSONDocument) -> [String] {
-    func text(_ key: String) -> String { source[key]?.text ?? "-" }
-    func time(_ key: String, signed: Bool = false) -> String {
-      ClockUnits.time(source[key], signed: signed)
-    }
-    var why = text("reason")
-    if let failure = source["last_failure"]?.text, failure != "null",
-      source["verdict"]?.text == "unheard"
-    {
-      why += "; \(failure)"
-    }
-    let isHost = source["kind"]?.text == "host"
+  private static func row(_ source: TimeSourceResponse) -> [String] {
+    let failure: String? = source.verdict == "unheard" ? source.lastFailure : nil
+    let isHost: Bool = source.kind == "host"
     return [
-      mark(source["verdict"]?.text ?? ""), text("name"), text("kind"),
-      isHost ? "-" : time("poll"), source["reach"]?.integer.map { String($0, radix: 8) } ?? "-",
-      source["age"]?.nanoseconds.map { ReportText.duration($0) + " ago" } ?? "never",
-      time("offset", signed: true), ClockUnits.bound(source["bound"]), time("delay"),
-      time("jitter"),
-      ClockUnits.partsPerMillion(source["rate_ppb"]?.integer),
-      isHost ? "-" : "\(text("used"))/\(text("samples"))", why,
+      mark(source.verdict), source.name, source.kind, ClockUnits.time(isHost ? nil : source.poll),
+      source.reach.map { String($0, radix: 8) }.cell,
+      source.age.map { ClockUnits.time($0) + " ago" } ?? "never",
+      ClockUnits.time(source.offset, signed: true), ClockUnits.bound(source.bound),
+      ClockUnits.time(source.delay), ClockUnits.time(source.jitter),
+      ClockUnits.partsPerMillion(source.ratePpb), isHost ? "-" : "\(source.used)/\(source.samples)",
+      source.reason + (failure.map { "; \($0)" } ?? ""),
     ]
   }
 
@@ -231,12 +202,12 @@ struct NodeClockView {
 
 /// Formats times and rates from nodes for people.
 enum ClockUnits {
-  static func time(_ seconds: JSONDocument?, signed: Bool = false) -> String {
-    seconds?.nanoseconds.map { ReportText.duration($0, signed: signed) } ?? "-"
+  static func time(_ seconds: Seconds?, signed: Bool = false) -> String {
+    seconds.map { ReportText.duration($0.nanoseconds, signed: signed) } ?? "-"
   }
 
-  static func bound(_ seconds: JSONDocument?) -> String {
-    seconds?.nanoseconds.map { ReportText.bound($0) } ?? "-"
+  static func bound(_ seconds: Seconds?) -> String {
+    seconds.map { ReportText.bound($0.nanoseconds) } ?? "-"
   }
 
   static func partsPerMillion(_ partsPerBillion: Int?) -> String {

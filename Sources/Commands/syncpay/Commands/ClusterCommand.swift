@@ -267,7 +267,7 @@ struct ClusterStatus: OperatorCommand {
       }
       table.add([
         file.name, pid.map(String.init) ?? "-", file.address.url, state,
-        report.status?["term"]?.text ?? "-", file.dataDirectory, cluster.logPath(file),
+        report.term.cell, file.dataDirectory, cluster.logPath(file),
       ])
     }
     if options.format == .table { Terminal.show(table) }

@@ -59,7 +59,7 @@ struct DoctorCommand: OperatorCommand {
     for report in reports {
       var node = await ExaminedNode(report, client)
       let isHeard = reports.contains {
-        $0.status?["peer_health"]?[report.name]?["healthy"]?.bool == true
+        $0.status?.value.peerHealth[report.name]?.healthy == true
       }
       if report.isLimited, report.refusal == nil, isLocal {
         node.obstruction = report.remark
@@ -104,9 +104,9 @@ struct DoctorCommand: OperatorCommand {
       // reports that instead.
       let reports = await NodeReport.all(
         of: try nodes.addresses(), client: client, within: .seconds(5))
-      guard Set(reports.compactMap { $0.status?["cluster"]?.text }).count == 1 else { throw error }
-      let members = reports.compactMap { $0.status?["members"]?.elements }.first ?? []
-      return (reports, members.count { $0["role"]?.text == "voter" })
+      guard Set(reports.compactMap { $0.status?.value.cluster }).count == 1 else { throw error }
+      let members = reports.map(\.members).first { !$0.isEmpty } ?? []
+      return (reports, members.count { $0.role == "voter" })
     }
   }
 
@@ -143,41 +143,43 @@ extension ExaminedNode {
       return answer?.isSuccess == true ? answer : nil
     }
     self.init(report.name, metrics: await get("/metrics")?.text ?? "")
-    refusal = report.refusal?["reason"]?.text
+    refusal = report.refusal?.reason
     remark = report.remark
-    isOutdated = report.refusal?["code"]?.text == "outdated"
-    now = report.health?["timestamp"]?.double ?? report.status?["timestamp"]?.double ?? 0
+    isOutdated = report.refusal?.code == "outdated"
     // The certificates and keys of a sandbox expire by the real time.
-    if report.status?["sandbox"]?.bool == true { now = Double(PKICommand.now) }
-    if let shown = report.status?["clock"], let status = shown["status"]?.text {
-      clock = (status, shown["reference"]?.text ?? "")
-      timeServers = (shown["sources"]?.elements ?? []).filter { $0["kind"]?.text == "time_server" }
-        .compactMap { $0["name"]?.text }
-    }
-    let own: JSONDocument? = report.status?["members"]?.elements?.first { $0["name"]?.text == name }
-    if let level = report.status?["feature_level"]?.integer {
-      hasEarlierLevel = level < own?["feature_level"]?.integer ?? 0
-    }
-    // The status lists only the rules that were set.
-    if let policy = report.status?["policy"] {
+    let time: Seconds? = report.status?.value.sandbox == true ? nil : report.health?.value.timestamp
+    now = time.map { Double($0.nanoseconds) / 1e9 } ?? Double(PKICommand.now)
+    if let status = report.status?.value {
+      clock = (status.clock.status, status.clock.reference)
+      timeServers = status.clock.sources.filter { $0.kind == "time_server" }.map(\.name)
+      let own: Int? = status.members.first { $0.name == name }?.featureLevel
+      hasEarlierLevel = own.map { status.featureLevel < $0 } ?? false
+      // The status lists only the rules that were set.
       let names: [String] = AccountRules.keys.map(\.name)
-      lenientRules = names.filter { policy[$0]?.text ?? "yes" == "yes" }
-      hasUnchosenRule = names.contains { policy[$0] == nil }
+      lenientRules = names.filter { status.policy[$0] ?? "yes" == "yes" }
+      hasUnchosenRule = names.contains { status.policy[$0] == nil }
     }
-    if let access = await get("/v1/findings")?.body?["access"] {
-      hasPrincipals = access["has_principals"]?.bool == true
-      idlePermissions = access["idle_permissions"]?.elements?.compactMap(\.text) ?? []
+    if let access: AccessFindingsResponse = try? await get("/v1/findings")?.body?.field("access") {
+      hasPrincipals = access.hasPrincipals
+      idlePermissions = access.idlePermissions
     }
-    guard let settings = await get("/config")?.body, let http = settings["http"] else { return }
-    func text(_ key: String) -> String { http[key]?.text ?? "" }
-    var open = Exposure()
-    if !NodeAddress(host: text("host"), port: 0).isLoopback {
-      open.publicAddress = "\(text("host")):\(text("port"))"
+    exposure = try? await get("/config")?.body.map(Exposure.init(settings:))
+  }
+}
+
+extension ExaminedNode.Exposure {
+  /// Reads the response to `GET /config`.
+  fileprivate init(settings: JSONDocument) throws {
+    let http: JSONDocument = try settings.field("http")
+    let peer: JSONDocument = try settings.field("peer")
+    func text(_ key: String) throws -> String { try http.field(key) as String? ?? "" }
+    self.init()
+    if !NodeAddress(host: try text("host"), port: 0).isLoopback {
+      publicAddress = "\(try text("host")):\(try text("port"))"
     }
-    open.needsCredentials = text("authentication") == "required" || text("client_ca") != ""
-    open.authentication = text("authentication")
-    open.hasPlainClients = text("certificate") == "" || http["insecure"]?.bool == true
-    open.hasPlainPeers = settings["peer"]?["insecure"]?.bool == true
-    exposure = open
+    authentication = try text("authentication")
+    needsCredentials = try authentication == "required" || text("client_ca") != ""
+    hasPlainClients = try text("certificate") == "" || http.field("insecure")
+    hasPlainPeers = try peer.field("insecure")
   }
 }

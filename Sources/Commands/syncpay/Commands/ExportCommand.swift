@@ -90,27 +90,21 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
       Terminal.data(lines: lines)
       Terminal.progress("\(count) payments")
     }
-    try await nodes.read { reader in
-      calendar = try await BookCalendar.current(asking: reader)
+    try await nodes.withLedger { ledger in
+      calendar = try await BookCalendar.current(asking: ledger)
       if output == .csv, cursor == nil {
         Terminal.data(
           ExportRow.columns.joined(separator: ",")
             + (forceColumn ? ",force" : ""))
       }
-      if try await exportFeed(reader, write, reached) { return }
-      var next = cursor
-      repeat {
-        let page = TransactionPage(
-          try await reader.get(
-            "/transactions",
-            filter.query + [
-              ("limit", String(TransactionPage.limitMax)), ("cursor", next), ("order", "asc"),
-              ("consistency", Consistency.linearizable.rawValue),
-            ]))
-        try write(page.transactions.map(ExportRow.init))
-        next = try page.cursor(after: next)
-        reached(next)
-      } while next != nil
+      if try await exportFeed(ledger, write, reached) { return }
+      try await ledger.forEachPage(
+        of: "transactions", at: "/transactions", filter.query + [("order", "asc")], after: cursor
+      ) { (payments: [PaymentResponse], page) in
+        try write(payments.map(ExportRow.init))
+        reached(try page.field("next_cursor"))
+        return true
+      }
     }
     Terminal.note("\(count) payment\(count == 1 ? "" : "s").")
     if count == 0 { Terminal.noteEmptyPeriod(filter.query) }
@@ -122,14 +116,13 @@ struct ExportCommand: OperatorCommand, FormattedCommand {
   /// Exports all payments from the feed. Returns false, and writes nothing, if the list of payments
   /// must do it: that has the filters and their indexes.
   private func exportFeed(
-    _ reader: Reader, _ write: ([ExportRow]) throws -> Void, _ reached: (String?) -> Void
+    _ ledger: LedgerClient, _ write: ([ExportRow]) throws -> Void, _ reached: (String?) -> Void
   ) async throws -> Bool {
     guard filter.query.allSatisfy({ $0.1 == nil }),
       let after = cursor.map({ $0.hasPrefix("e") ? EventPosition(String($0.dropFirst())) : nil })
         ?? .start
     else { return false }
-    let client = LedgerClient(reader.client, seeds: reader.nodes, timeout: reader.timeout)
-    var feed = client.events(types: ["payment", "capture", "refund", "group"])
+    var feed = ledger.events(types: ["payment", "capture", "refund", "group"])
     feed.query += [("entries", "false"), ("limit", "10000")]
     let end: EventPosition = try await feed.end()
     try await feed.read(after: after, through: end) { page in

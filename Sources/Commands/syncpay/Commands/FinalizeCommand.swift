@@ -39,40 +39,20 @@ struct ClusterFinalize: OperatorCommand {
 
   func perform() async throws {
     let answer = try await nodes.operate { try await $0.send(request) }
-    guard nodes.format == .table else { return Terminal.data(answer.description) }
-    let level = answer["feature_level"]?.text ?? "?"
-    let index = answer["index"]?.text ?? "?"
-    Terminal.line("the log has feature level \(level) (as of index \(index)).".printable)
+    nodes.show(done: answer, "the log has feature level \(answer.value.featureLevel.cell)")
   }
 }
 
 /// The feature levels of the log and of the members, as one node knows them.
 struct FeatureLevels {
-  private let log: Int
-  /// Each member's name and level; no level if it does not reach that node.
-  private let members: [(name: String, level: Int?)]
-
-  /// Reads a response to `GET /status` or `GET /v1/members`. Returns nil if it has no levels.
-  init?(_ body: JSONDocument) {
-    guard let log = body["feature_level"]?.integer else { return nil }
-    self.log = log
-    members = (body["members"]?.elements ?? []).map {
-      ($0["name"]?.text ?? "-", $0["feature_level"]?.integer)
-    }
-  }
-
-  /// Reads the report of the node that has applied most, among those that report levels.
-  init?(_ reports: [NodeReport]) {
-    let knowing = reports.filter { $0.status?["feature_level"] != nil }
-    guard let status = knowing.max(by: { ($0.applied ?? 0) < ($1.applied ?? 0) })?.status
-    else { return nil }
-    self.init(status)
-  }
+  let log: Int
+  /// A member has no level if it does not reach that node.
+  let members: [MemberResponse]
 
   /// The levels for display, with advice if the log's level can be raised.
   var sentence: String {
-    let levels = members.map { "\($0.name) \($0.level.map { "\($0)" } ?? "unknown")" }
-    let distinct = Set(members.map(\.level))
+    let levels = members.map { "\($0.name) \($0.featureLevel.map { "\($0)" } ?? "unknown")" }
+    let distinct = Set(members.map(\.featureLevel))
     let isDue = distinct.count == 1 && distinct.allSatisfy { $0 ?? 0 > log }
     return ("Feature levels: " + (["log \(log)"] + levels).joined(separator: ", ") + ".").printable
       + (isDue ? " To end the upgrade: syncpay cluster finalize." : "")

@@ -72,7 +72,7 @@ struct KeysCreate: OperatorCommand {
     switch nodes.format {
     case .table: Terminal.line(key.text)
     case .json:
-      let fields: JSONDocument = ["key": .string(key.text), "answer": answer]
+      let fields: JSONDocument = ["key": .string(key.text), "answer": answer.json]
       Terminal.data(fields.description)
     }
   }

@@ -38,16 +38,13 @@ struct LeaderShow: OperatorCommand {
   @OptionGroup var nodes: NodeOptions
 
   func perform() async throws {
-    let body = try await nodes.operate { try await $0.look("/v1/leader") }
-    switch nodes.format {
-    case .json: Terminal.data(body.description)
-    case .table:
-      guard let leader = body["leader"]?.text else { break }
-      let number = body["leader_id"]?.text ?? "?"
-      Terminal.line(
-        "\(leader) (node \(number)) leads in term \(body["term"]?.text ?? "?")".printable)
+    let found: WithJSON<LeaderResponse> = try await nodes.look("/v1/leader")
+    if nodes.format == .json { Terminal.data(found.json.description) }
+    guard let leader = found.value.leader, let number = found.value.leaderID else {
+      throw CommandFailure(.refused, "no leader is known.")
     }
-    guard body["leader"]?.text != nil else { throw CommandFailure(.refused, "no leader is known.") }
+    guard nodes.format == .table else { return }
+    Terminal.line("\(leader) (node \(number)) leads in term \(found.value.term)".printable)
   }
 }
 

@@ -50,15 +50,15 @@ enum MemberReference: ExpressibleByArgument, Equatable, Sendable {
   /// The member's number, according to an answer to `GET /v1/members`.
   ///
   /// - Throws: `CommandFailure` if no member, or more than one, has the name.
-  func number(in list: JSONDocument) throws(CommandFailure) -> MemberNumber {
+  func number(in members: [MemberResponse]) throws(CommandFailure) -> MemberNumber {
     switch self {
     case .number(let number): return number
     case .name(let name):
-      let members = list["members"]?.elements ?? []
-      let numbers = members.filter { $0["name"]?.text == name }
-        .compactMap { $0["id"]?.text.flatMap(MemberNumber.init(argument:)) }
+      let numbers = members.filter { $0.name == name }.compactMap {
+        MemberNumber(argument: "\($0.id)")
+      }
       guard let number = numbers.first else {
-        let known = members.compactMap { $0["name"]?.text }.joined(separator: ", ")
+        let known = members.map(\.name).joined(separator: ", ")
         throw CommandFailure(
           .refused, "no member is called '\(name)'; there are: \(known).".printable)
       }
@@ -84,7 +84,8 @@ extension NodeOptions {
   /// The member's number. Asks the cluster only for a name.
   func resolve(_ member: MemberReference) async throws -> MemberNumber {
     if case .number(let number) = member { return number }
-    return try member.number(in: try await operate { try await $0.look("/v1/members") })
+    let list: MembersResponse = try await look("/v1/members")
+    return try member.number(in: list.members)
   }
 }
 
@@ -129,27 +130,25 @@ struct MembersList: OperatorCommand {
   @OptionGroup var nodes: NodeOptions
 
   func perform() async throws {
-    let body = try await nodes.operate { try await $0.look("/v1/members") }
-    guard nodes.format == .table else { return Terminal.data(body.description) }
-    Terminal.show(Self.table(body))
-    if let levels = FeatureLevels(body) { Terminal.note(levels.sentence) }
-    if body["changing"]?.bool == true { Terminal.note("A change of voters is under way.") }
-    if body["leader"]?.text == nil { Terminal.note("No leader is known.") }
+    let found: WithJSON<MembersResponse> = try await nodes.look("/v1/members")
+    guard nodes.format == .table else { return Terminal.data(found.json.description) }
+    let list: MembersResponse = found.value
+    Terminal.show(Self.table(list))
+    Terminal.note(FeatureLevels(log: list.featureLevel, members: list.members).sentence)
+    if list.changing { Terminal.note("A change of voters is under way.") }
+    if list.leader == nil { Terminal.note("No leader is known.") }
   }
 
-  static func table(_ body: JSONDocument) -> TextTable {
+  static func table(_ list: MembersResponse) -> TextTable {
     var table = TextTable([
       .init("id", .right), .init("name"), .init("role"), .init("state"), .init("match", .right),
       .init("lag", .right), .init("peer"), .init("client"),
     ])
-    for member in body["members"]?.elements ?? [] {
-      let isLeader = member["id"]?.text != nil && member["id"] == body["leader_id"]
+    for member in list.members {
       table.add([
-        member["id"]?.text ?? "-", member["name"]?.text ?? "-",
-        (member["role"]?.text ?? "-") + (isLeader ? ", leader" : ""),
-        member["health"]?.text ?? "-", member["match_index"]?.text ?? "-",
-        member["lag_batches"]?.text ?? "-", member["peer"]?.text ?? "-",
-        member["client"]?.text ?? "-",
+        "\(member.id)", member.name, member.role + (member.id == list.leaderID ? ", leader" : ""),
+        member.health, member.matchIndex.cell, member.lagBatches.cell, member.peer.cell,
+        member.client.cell,
       ])
     }
     return table

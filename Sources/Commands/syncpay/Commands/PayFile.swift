@@ -70,14 +70,11 @@ struct PayFile: Sendable {
     }
     if !input.isPipe, nodes.format == .table { Terminal.note(file.survey.sentence) }
     let original: FileSurvey = file.survey
-    var (tally, fault) = try await nodes.withClient { client in
-      let view = try await nodes.reachOne(client)
-      guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-      let reader = Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
+    var (tally, fault) = try await nodes.withLedger(waits: true) { ledger in
       // No copy is written of a file that is refused.
-      let sender = try await FileSender(for: &file, options.file, reader)
+      let sender = try await FileSender(for: &file, options.file, ledger)
       if let copy {
-        try await copy.write(&file, reading, asking: reader)
+        try await copy.write(&file, reading, asking: ledger)
         host = try HostInput(copy.target)
         file = try PaymentFile(onHost: host.input, reading.ofCopy)
       }
@@ -103,9 +100,8 @@ struct PayFile: Sendable {
       findings = try await nodes.withClient { client in
         let view: ClusterView = try await nodes.brief.reach(client)
         guard !view.nodes.isEmpty else { throw CommandFailure(.unreachable, "no node responded.") }
-        let reader: Reader = Reader(
-          client: client, nodes: view.nodes, timeout: nodes.timeoutDuration)
-        let sender = try await FileSender(for: &file, options.file, reader)
+        let ledger: LedgerClient = nodes.ledger(client, view.nodes, .linearizable)
+        let sender = try await FileSender(for: &file, options.file, ledger)
         return try await FileCheck(&file, sender, purpose: .payment).findings
       }
     } catch let error where !(error is FileFault) {

@@ -47,39 +47,34 @@ struct PolicyGet: OperatorCommand {
   var key: String?
 
   func perform() async throws {
-    let body = try await nodes.operate { try await $0.look("/v1/policy") }
-    let rules = try Self.rules(body, key: key)
-    switch nodes.format {
-    case .json: for rule in rules { Terminal.data(rule.description) }
-    case .table:
-      guard key == nil else {
-        for rule in rules { Terminal.line((rule["value"]?.text ?? "-").printable) }
-        return
-      }
-      Terminal.show(Self.table(rules))
+    let found: WithJSON<RulesResponse> = try await nodes.look("/v1/policy")
+    let chosen: RuleResponse? = try key.map(found.value.rule)
+    guard nodes.format == .json else {
+      guard let chosen else { return Terminal.show(Self.table(found.value.policy)) }
+      return Terminal.line(chosen.value.cell.printable)
+    }
+    let all: [WithJSON<RuleResponse>] = try found.json.field("policy")
+    for rule in all where key ?? rule.value.key == rule.value.key {
+      Terminal.data(rule.json.description)
     }
   }
 
-  static func rules(_ body: JSONDocument, key: String?) throws(CommandFailure) -> [JSONDocument] {
-    let all = body["policy"]?.elements ?? []
-    guard let key else { return all }
-    let chosen = all.filter { $0["key"]?.text == key }
-    guard !chosen.isEmpty else {
-      let known = all.compactMap { $0["key"]?.text }.joined(separator: ", ")
-      throw CommandFailure(.usage, "there is no rule '\(key.printable)'; there are: \(known).")
-    }
-    return chosen
-  }
-
-  static func table(_ rules: [JSONDocument]) -> TextTable {
+  static func table(_ rules: [RuleResponse]) -> TextTable {
     var table = TextTable([.init("rule"), .init("value", .right), .init("set"), .init("values")])
     for rule in rules {
-      table.add([
-        rule["key"]?.text ?? "-", rule["value"]?.text ?? "-",
-        rule["set"]?.bool == true ? "yes" : "no", rule["values"]?.text ?? "-",
-      ])
+      table.add([rule.key, rule.value.cell, rule.set ? "yes" : "no", rule.values])
     }
     return table
+  }
+}
+
+extension RulesResponse {
+  func rule(_ key: String) throws(CommandFailure) -> RuleResponse {
+    guard let rule = policy.first(where: { $0.key == key }) else {
+      let known: String = policy.map(\.key).joined(separator: ", ")
+      throw CommandFailure(.usage, "there is no rule '\(key.printable)'; there are: \(known).")
+    }
+    return rule
   }
 }
 

@@ -46,20 +46,20 @@ struct ResendCommand: OperatorCommand {
           : "\(ReportText.count(counts.applied, "operation")) applied, and \(counts.repeated) "
             + "before this run.")
     }
-    try await nodes.read { reader in
-      for batch in batches { try await send(batch, reader, &counts) }
+    try await nodes.withLedger { ledger in
+      for batch in batches { try await send(batch, ledger, &counts) }
     }
   }
 
   /// Sends the requests of a batch up to the first that would fail, and throws if there is one.
   private func send(
-    _ requests: [LostRequest], _ reader: Reader, _ counts: inout (applied: Int, repeated: Int)
+    _ requests: [LostRequest], _ ledger: LedgerClient, _ counts: inout (applied: Int, repeated: Int)
   ) async throws {
     let batch: [FilePayment] = requests.map(\.payment)
-    let trial = try await reader.ledger.trials(of: batch.map(\.operation), isBrief: false)
+    let trial = try await ledger.trials(of: batch.map(\.operation), isBrief: false)
     let obstacles: [String?] = zip(requests, trial).map { $0.obstacle(in: $1) }
     let goodCount: Int = obstacles.prefix { $0 == nil }.count
-    let (outcomes, refusal) = await reader.ledger.pay(Array(batch.prefix(goodCount)))
+    let (outcomes, refusal) = await ledger.pay(Array(batch.prefix(goodCount)))
     var failure: CommandFailure? = refusal
     for (request, outcome) in zip(batch, outcomes) {
       switch outcome {

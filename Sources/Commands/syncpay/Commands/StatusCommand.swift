@@ -32,14 +32,15 @@ struct StatusCommand: OperatorCommand {
     case .table: Terminal.show(NodeReport.table(reports))
     case .json: for report in reports { Terminal.data(report.json.description) }
     }
-    if nodes.format == .table, let levels = FeatureLevels(reports) {
-      Terminal.note(levels.sentence)
+    let newest = reports.compactMap(\.status?.value).max { $0.appliedIndex < $1.appliedIndex }
+    if nodes.format == .table, let newest {
+      Terminal.note(FeatureLevels(log: newest.featureLevel, members: newest.members).sentence)
     }
     for report in reports {
-      guard let reason = report.refusal?["reason"]?.text else { continue }
+      guard let reason = report.refusal?.reason else { continue }
       Terminal.note("\(report.name) accepts no payments: \(reason)".printable)
     }
-    if reports.contains(where: { $0.status?["sandbox"]?.bool == true }) {
+    if reports.contains(where: { $0.status?.value.sandbox == true }) {
       Terminal.note("This ledger is a sandbox.")
     }
     try Self.evaluate(reports, view)
@@ -96,7 +97,7 @@ extension NodeReport {
     reports += await all(of: unasked, client: client, within: min(timeout, .seconds(1)))
       .filter { report in
         // After a restore without keys, the members no longer include an old node's key.
-        report.refusal?["code"]?.text == "outdated"
+        report.refusal?.code == "outdated"
           || view.members.contains { $0.key != nil && $0.key == report.key }
       }
     var shown: Set<String> = []
@@ -107,7 +108,7 @@ extension NodeReport {
     // A given address may belong to such a member.
     for (node, reason) in view.silent
     where showsSilent && !reports.contains(where: { $0.address.url == node.url }) {
-      reports.append(NodeReport(address: node, status: nil, health: nil, reason: reason))
+      reports.append(NodeReport(address: node, reason: reason))
     }
     for place in reports.indices where view.starting.contains(reports[place].address.url) {
       reports[place].isStarting = true
@@ -145,8 +146,7 @@ extension NodeReport {
         }
       reports.append(
         NodeReport(
-          address: NodeAddress(url: url ?? "-", name: member.name), status: nil, health: nil,
-          reason: reason))
+          address: NodeAddress(url: url ?? "-", name: member.name), reason: reason))
     }
   }
 
@@ -163,36 +163,24 @@ extension NodeReport {
   }
 
   private var row: [String] {
-    guard let status else {
+    guard isReachable else {
       return [address.name, "unreachable"] + Array(repeating: "-", count: 9) + [reason]
     }
-    let clock = status["clock"]
-    let count: JSONDocument? = status["movement_count"] ?? health?["movement_count"]
-    let correction = clock?["correction"]?.nanoseconds ?? status["time_offset"]?.nanoseconds
     return [
-      name, role, status["term"]?.text ?? "-", leader ?? "none",
-      status["commit_index"]?.text ?? "-", status["applied_index"]?.text ?? "-",
-      count?.text ?? "-", clockStatus,
-      correction.map { ReportText.duration($0, signed: true) } ?? "-",
-      clock?["bound"]?.nanoseconds.map { "± " + ReportText.bound($0) } ?? "-",
-      refusal.map { $0["code"]?.text ?? "refused" } ?? "taken",
+      name, role, term.cell, leader ?? "none", (status?.value.commitIndex).cell, applied.cell,
+      (status?.value.movementCount ?? health?.value.movementCount).cell,
+      clock.map { "\($0.status) (\($0.reference))" }.cell,
+      ClockUnits.time(clock?.correction, signed: true),
+      clock.map { "± " + ClockUnits.bound($0.bound) }.cell, refusal?.code ?? "taken",
       remark.isEmpty ? peers : isLimited ? remark : "\(peers); \(remark)",
     ]
   }
 
-  /// The clock's status and the reference of its bound: `synchronized (cluster)`.
-  private var clockStatus: String {
-    guard let clock = status?["clock"], let state = clock["status"]?.text else { return "-" }
-    return clock["reference"]?.text.map { "\(state) (\($0))" } ?? state
-  }
-
   /// `2 up`, or `1 up, node3 down`.
   private var peers: String {
-    let members = status?["peer_health"]?.members ?? []
-    let states = members.map { ($0.name, $0.value["status"]?.text ?? $0.value.text ?? "unknown") }
-    let others = states.filter { !["healthy", "up", "ok"].contains($0.1) }
-    let up = "\(members.count - others.count) up"
-    return ([up] + others.map { "\($0.0) \($0.1)" }).joined(separator: ", ")
+    let all: [String: PeerResponse] = status?.value.peerHealth ?? [:]
+    let others: [String] = all.filter { !$1.healthy }.map { "\($0) \($1.status)" }.sorted()
+    return (["\(all.count - others.count) up"] + others).joined(separator: ", ")
   }
 
   fileprivate var json: JSONDocument {
@@ -201,8 +189,8 @@ extension NodeReport {
       "url": .string(address.url),
       "reachable": .bool(isReachable),
       "reason": reason.isEmpty ? (remark.isEmpty ? .null : .string(remark)) : .string(reason),
-      "status": status ?? .null,
-      "health": health ?? .null,
+      "status": status?.json ?? health?.json ?? .null,
+      "health": health?.json ?? .null,
     ]
   }
 }

@@ -79,20 +79,16 @@ struct TransactionsCommand: OperatorCommand {
       let view = try await nodes.reach(client)
       guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
       let current: [NodeAddress] = await Self.current(among: view.nodes, client)
-      let reader = Reader(client: client, nodes: current, timeout: nodes.timeoutDuration)
-      var next = cursor
       var shown = 0
-      // A page may have fewer payments than its limit, or none, if few match the filters.
-      repeat {
-        let room = all ? TransactionPage.limitMax : min(limit - shown, TransactionPage.limitMax)
-        let page = TransactionPage(
-          try await reader.get("/transactions", query(cursor: next, limit: room)))
-        if !page.transactions.isEmpty || page.nextCursor == nil {
-          show(page, isFirst: shown == 0)
-        }
-        shown += page.transactions.count
-        next = try page.cursor(after: next)
-      } while next != nil && (all || shown < limit)
+      let query: LedgerClient.Query = filter.query + [("order", newest ? "desc" : nil)]
+      let next: String? = try await nodes.ledger(client, current, consistency).forEachPage(
+        of: "transactions", at: "/transactions", query, after: cursor, limit: all ? .max : limit
+      ) { (payments: [WithJSON<PaymentResponse>], page) in
+        // A page may have fewer payments than its limit, or none, if few match the filters.
+        if !payments.isEmpty || page["next_cursor"] == .null { show(payments, isFirst: shown == 0) }
+        shown += payments.count
+        return true
+      }
       if nodes.format == .table {
         Terminal.note(
           "\(shown) payment\(shown == 1 ? "" : "s")\(next == nil ? "" : ", and there may be more")."
@@ -119,22 +115,13 @@ struct TransactionsCommand: OperatorCommand {
     return nodes
   }
 
-  private func query(cursor: String?, limit: Int) -> [(String, String?)] {
-    filter.query + [
-      ("limit", String(limit)), ("cursor", cursor), ("order", newest ? "desc" : nil),
-      ("consistency", consistency.rawValue),
-    ]
-  }
-
-  private func show(_ page: TransactionPage, isFirst: Bool) {
+  private func show(_ payments: [WithJSON<PaymentResponse>], isFirst: Bool) {
     guard nodes.format == .table else {
-      for transaction in page.transactions { Terminal.data(transaction.description) }
+      for payment in payments { Terminal.data(payment.json.description) }
       return
     }
     // Only the first page has titles, so a date says what it is.
-    let dates: [String] = page.transactions.map {
-      $0["value_date"]?.text.map { "dated \($0)" } ?? ""
-    }
+    let dates: [String] = payments.map { $0.value.valueDate.map { "dated \($0)" } ?? "" }
     let isDated: Bool = dates.contains { !$0.isEmpty }
     var table = TextTable(
       [
@@ -143,27 +130,17 @@ struct TransactionsCommand: OperatorCommand {
         .init("amount", .right, widthMin: 12), .init("cur", widthMin: 3), .init("node"),
         .init("sequence", .right),
       ] + (isDated ? [.init("")] : []))
-    for (transaction, date) in zip(page.transactions, dates) {
-      table.add(Self.row(transaction) + (isDated ? [date] : []))
+    for (payment, date) in zip(payments.map(\.value), dates) {
+      let seconds: String = payment.timestamp.text
+      let time: String? = (try? TimeText.nanoseconds(seconds)).map {
+        TimeText.text(nanoseconds: $0)
+      }
+      table.add(
+        [
+          time ?? seconds, payment.transactionID, payment.sender, payment.receiver, payment.amount,
+          payment.currency, payment.processedBy, "\(payment.event.sequence)",
+        ] + (isDated ? [date] : []))
     }
     Terminal.show(table, withTitles: isFirst)
-  }
-
-  private static func row(_ transaction: JSONDocument) -> [String] {
-    let time = transaction["timestamp"]?.text ?? "-"
-    let event = transaction["event"]
-    return [
-      Self.utc(time),
-      transaction["transaction_id"]?.text ?? transaction["id"]?.text ?? "-",
-      transaction["sender"]?.text ?? "-", transaction["receiver"]?.text ?? "-",
-      transaction["amount"]?.text ?? "-", transaction["currency"]?.text ?? "-",
-      transaction["processed_by"]?.text ?? "-",
-      event?["sequence"]?.text ?? transaction["sequence"]?.text ?? "-",
-    ]
-  }
-
-  /// Converts seconds since 1970, as nodes write times, to RFC 3339.
-  static func utc(_ seconds: String) -> String {
-    (try? TimeText.nanoseconds(seconds)).map { TimeText.text(nanoseconds: $0) } ?? seconds
   }
 }

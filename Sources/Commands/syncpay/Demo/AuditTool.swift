@@ -45,11 +45,9 @@ struct AuditTool: Sendable {
   func ledger(_ directories: [String]) async throws -> LedgerTotals? {
     let run = try await run(["ledger"] + directories + ["--format", "json"])
     guard run.exitCode == 0 else { return nil }
-    if let document = try? JSONDocument(parsing: run.output) {
-      return LedgerTotals(LedgerRow.all(in: document))
-    }
-    let documents = run.lines.compactMap { try? JSONDocument(parsing: $0) }
-    return LedgerTotals(documents.flatMap(LedgerRow.all(in:)))
+    let rows: [JSONDocument] = try JSONDocument(parsing: run.output).field("accounts")
+    return LedgerTotals(
+      try rows.map { (try $0.field("account"), try $0.field("currency"), try $0.field("balance")) })
   }
 }
 

@@ -94,8 +94,7 @@ extension DemoStage {
   func haveMeasuredClocks() async -> Bool {
     let deadline: ContinuousClock.Instant = .now + patience
     while .now < deadline {
-      let clocks: [JSONDocument?] = await reports().map { $0.status?["clock"] }
-      if clocks.allSatisfy({ $0?["status"]?.text == "synchronized" }) { return true }
+      if await reports().allSatisfy({ $0.clock?.status == "synchronized" }) { return true }
       try? await Task.sleep(for: .milliseconds(50))
     }
     return false

@@ -11,7 +11,7 @@ extension DemoStage {
   ) async throws {
     for file in files {
       let listed = try await listed(account: load.sender, at: file)
-      let ids = Set(listed.map(\.id))
+      let ids = Set(listed.map(\.transactionID))
       let lost = report.acknowledged.keys.filter { !ids.contains($0) }
       let twice = listed.count - ids.count
       narrator.check(
@@ -32,9 +32,7 @@ extension DemoStage {
 
   /// An account's balance at a node, all currencies added; zero if it has none.
   func balance(_ account: String, at file: NodeFile) async throws -> ExactAmount {
-    try await reader(file).ledger(account: account)
-      .filter { $0.account == account }
-      .compactMap { ExactAmount($0.balance) }.reduce(.zero, +)
+    try await ledger([file.address]).accounts(named: [account]).map(\.sums.balance).reduce(.zero, +)
   }
 
   /// Checks that payments without an answer have a definite outcome, by asking for their ids.
@@ -59,26 +57,24 @@ extension DemoStage {
         + known.joined(separator: ", "))
   }
 
-  /// The state of a payment according to `GET /transactions/{id}`. Repeats the request while the
-  /// payment is pending.
+  /// Asks for the outcome of a payment.
   private func fate(of id: String, at file: NodeFile) async -> String {
-    let deadline = ContinuousClock.now + min(patience, .seconds(15))
-    while true {
-      let answer = try? await client.send(
-        .get("/transactions/" + id.queryEncoded), to: file.address, within: .seconds(5))
-      let isUnknown = answer?.body?["code"]?.text == "transaction_unknown"
-      let state = answer?.body?["state"]?.text ?? answer?.body?["status"]?.text
-      let fate = isUnknown ? "unknown" : state ?? "no response"
-      let isOpen = fate == "pending" || fate == "no response"
-      guard isOpen, ContinuousClock.now < deadline else { return fate }
-      try? await Task.sleep(for: .milliseconds(100))
-    }
+    do {
+      return try await ledger([file.address]).operation(id).map {
+        $0.isApplied ? "applied" : "rejected"
+      } ?? "unknown"
+    } catch { return "no response" }
   }
 
   /// Checks that all nodes have the same balances and that these sum to zero in every currency.
   func checkLedgers(_ files: [NodeFile], _ narrator: Narrator) async throws -> LedgerTotals {
     var ledgers: [LedgerTotals] = []
-    for file in files { ledgers.append(LedgerTotals(try await reader(file).ledger(account: nil))) }
+    for file in files {
+      let rows: [LedgerTotals.Row] = try await ledger([file.address]).accounts().reduce(into: []) {
+        $0.append(($1.name, $1.currency, $1.sums.balance))
+      }
+      ledgers.append(LedgerTotals(rows))
+    }
     let first = ledgers[0]
     narrator.check(
       ledgers.allSatisfy { $0 == first },
@@ -99,20 +95,18 @@ struct LedgerTotals: Equatable, Sendable {
     }
   }
 
+  typealias Row = (account: String, currency: String, balance: ExactAmount)
+
   let balances: [Key: ExactAmount]
-  /// Number of rows whose balance is not a number, or that appear twice.
+  /// Number of rows that appear twice.
   let faults: Int
 
-  init(_ rows: [LedgerRow]) {
+  init(_ rows: [Row]) {
     var balances: [Key: ExactAmount] = [:]
     var faults = 0
     for row in rows {
       let key = Key(currency: row.currency, account: row.account)
-      guard let balance = ExactAmount(row.balance), balances[key] == nil else {
-        faults += 1
-        continue
-      }
-      balances[key] = balance
+      if balances.updateValue(row.balance, forKey: key) != nil { faults += 1 }
     }
     self.balances = balances.filter { $0.value != .zero }
     self.faults = faults

@@ -28,7 +28,15 @@ struct DemoClocks: OperatorCommand {
         .init("node"), .init("clock"), .init("reference"), .init("time offset", .right),
         .init("correction", .right), .init("bound", .right), .init("epoch", .right),
       ])
-      for reading in readings { table.add(reading.row) }
+      for report in readings {
+        let clock: ClockResponse? = report.clock
+        table.add([
+          report.name, clock?.status ?? report.reason, (clock?.reference).cell,
+          ClockUnits.time(report.status?.value.timeOffset, signed: true),
+          ClockUnits.time(clock?.correction, signed: true), "± " + ClockUnits.bound(clock?.bound),
+          (clock?.epoch).cell,
+        ])
+      }
       Terminal.show(table, indent: "   ")
       narrator.begin("Corrections of one system clock agree within their bounds.")
       compare(readings, narrator)
@@ -40,11 +48,11 @@ struct DemoClocks: OperatorCommand {
   }
 
   /// The clock readings. Waits until every node has a bound.
-  private func readings(_ stage: DemoStage, _ narrator: Narrator) async -> [ClockReading] {
+  private func readings(_ stage: DemoStage, _ narrator: Narrator) async -> [NodeReport] {
     let deadline = ContinuousClock.now + min(stage.patience, .seconds(15))
     while true {
-      let readings = await stage.reports().map(ClockReading.init)
-      let known = readings.allSatisfy { $0.bound != nil && $0.correction != nil }
+      let readings = await stage.reports()
+      let known = readings.allSatisfy { $0.clock != nil }
       if known || ContinuousClock.now >= deadline {
         narrator.check(known, "every node knows its correction and its bound")
         return readings
@@ -53,41 +61,17 @@ struct DemoClocks: OperatorCommand {
     }
   }
 
-  private func compare(_ readings: [ClockReading], _ narrator: Narrator) {
+  private func compare(_ readings: [NodeReport], _ narrator: Narrator) {
     for (position, one) in readings.enumerated() {
       for other in readings.dropFirst(position + 1) {
-        guard let a = one.correction, let b = other.correction, let left = one.bound,
-          let right = other.bound
-        else { continue }
+        guard let first = one.clock, let second = other.clock else { continue }
+        let distance: Int64 = abs(first.correction.nanoseconds - second.correction.nanoseconds)
+        let bounds: Int64 = first.bound.nanoseconds + second.bound.nanoseconds
         narrator.check(
-          abs(a - b) <= left + right,
-          "\(one.name) and \(other.name) are \(ReportText.duration(abs(a - b))) apart, "
-            + "bounds \(ReportText.duration(left + right))")
+          distance <= bounds,
+          "\(one.name) and \(other.name) are \(ReportText.duration(distance)) apart, "
+            + "bounds \(ReportText.duration(bounds))")
       }
     }
-  }
-}
-
-/// A node's clock according to its status.
-struct ClockReading: Sendable {
-  let name: String
-  /// Nanoseconds.
-  let correction: Int64?
-  /// Nanoseconds.
-  let bound: Int64?
-  let row: [String]
-
-  init(_ report: NodeReport) {
-    let clock = report.status?["clock"]
-    let offset = report.status?["time_offset"]?.nanoseconds
-    name = report.name
-    correction = clock?["correction"]?.nanoseconds ?? offset
-    bound = clock?["bound"]?.nanoseconds
-    row = [
-      report.name, clock?["status"]?.text ?? report.reason, clock?["reference"]?.text ?? "-",
-      offset.map { ReportText.duration($0, signed: true) } ?? "-",
-      correction.map { ReportText.duration($0, signed: true) } ?? "-",
-      bound.map { "± " + ReportText.bound($0) } ?? "-", clock?["epoch"]?.text ?? "-",
-    ]
   }
 }

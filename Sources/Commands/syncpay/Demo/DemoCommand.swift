@@ -115,7 +115,7 @@ struct DemoStage: Sendable {
     let deadline = ContinuousClock.now + patience
     while ContinuousClock.now < deadline {
       let leaders = zip(cluster.files, await reports()).filter { $0.1.isLeader }
-      if let best = leaders.max(by: { $0.1.term < $1.1.term }) { return best.0 }
+      if let best = leaders.max(by: { $0.1.term ?? 0 < $1.1.term ?? 0 }) { return best.0 }
       try? await Task.sleep(for: .milliseconds(50))
     }
     throw CommandFailure(.unreachable, "no leader was elected within \(patience).")
@@ -135,22 +135,16 @@ struct DemoStage: Sendable {
     return false
   }
 
-  func reader(_ file: NodeFile) -> Reader {
-    Reader(client: client, nodes: [file.address], timeout: .seconds(20))
-  }
-
   /// Every payment of an account according to one node.
-  func listed(account: String, at file: NodeFile) async throws -> [ListedPayment] {
-    var result: [ListedPayment] = []
-    var cursor: String?
-    repeat {
-      let query = [("account", account), ("limit", "1000"), ("cursor", cursor)]
-      let page = TransactionPage(try await reader(file).get("/transactions", query))
-      result += page.transactions.map(ListedPayment.init)
-      guard page.nextCursor != cursor else { break }
-      cursor = page.nextCursor
-    } while cursor != nil
-    return result
+  func listed(account: String, at file: NodeFile) async throws -> [PaymentResponse] {
+    var all: [PaymentResponse] = []
+    try await ledger([file.address]).forEachPage(
+      of: "transactions", at: "/transactions", [("account", account)]
+    ) { (payments: [PaymentResponse], _) in
+      all += payments
+      return true
+    }
+    return all
   }
 
   /// Returns a client that uses only these nodes.
@@ -159,10 +153,13 @@ struct DemoStage: Sendable {
   }
 
   /// Sends one payment to the predecessor's route. Returns the response if it was acknowledged.
-  func pay(_ order: DemoOrder, to nodes: [NodeAddress], _ narrator: Narrator) async -> JSONDocument?
+  func pay(_ order: DemoOrder, to nodes: [NodeAddress], _ narrator: Narrator) async
+    -> PaymentResponse?
   {
     do {
-      return try await ledger(nodes).read(.post("/payment", order.body)) { $0.body }
+      return try await ledger(nodes).read(.post("/payment", order.body)) {
+        try .init(reading: $0.body ?? .null) as PaymentResponse
+      }
     } catch {
       narrator.check(false, "the payment failed: \(error)")
       return nil
@@ -181,16 +178,5 @@ struct DemoOrder: Sendable {
       "transaction_id": .string(id), "sender": .string(sender), "receiver": .string(receiver),
       "amount": .number(amount.description),
     ]
-  }
-}
-
-/// A payment in a node's list.
-struct ListedPayment: Sendable {
-  let id: String
-  let amount: String
-
-  init(_ transaction: JSONDocument) {
-    id = transaction["transaction_id"]?.text ?? transaction["id"]?.text ?? ""
-    amount = transaction["amount"]?.text ?? ""
   }
 }

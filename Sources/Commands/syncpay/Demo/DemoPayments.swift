@@ -27,11 +27,11 @@ struct DemoPayment: OperatorCommand {
       let answer = await stage.pay(order, to: stage.cluster.addresses, narrator)
       guard let answer else { return }
       narrator.check(
-        answer["transaction_id"]?.text == order.id,
-        "\(order.id) acknowledged by \(answer["processed_by"]?.text ?? "-")")
+        answer.transactionID == order.id,
+        "\(order.id) acknowledged by \(answer.processedBy)")
       narrator.check(
-        answer["amount"]?.text.flatMap { ExactAmount($0) } == ExactAmount("150.75"),
-        "the amount came back as \(answer["amount"]?.text ?? "-")")
+        ExactAmount(answer.amount) == order.amount,
+        "the amount came back as \(answer.amount)")
       try await stage.checkStands(order, narrator)
     }
   }
@@ -69,7 +69,7 @@ struct DemoFollower: OperatorCommand {
         guard let answer = await stage.pay(order, to: [follower.address], narrator) else {
           continue
         }
-        let node = answer["processed_by"]?.text ?? "-"
+        let node = answer.processedBy
         narrator.check(node == follower.name, "processed_by is \(node)")
         try await stage.checkStands(order, narrator)
       }
@@ -99,7 +99,7 @@ extension DemoStage {
       let listed = try await listed(account: order.sender, at: file)
       let balance = try await balance(order.receiver, at: file)
       narrator.check(
-        listed.map(\.id) == [order.id] && balance == expected,
+        listed.map(\.transactionID) == [order.id] && balance == expected,
         "\(file.name): listed \(listed.count == 1 ? "once" : "\(listed.count) times"), "
           + "\(order.receiver) has \(balance)")
     }

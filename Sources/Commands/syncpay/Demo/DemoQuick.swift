@@ -166,7 +166,7 @@ struct DemoQuick: OperatorCommand {
     for file in (0..<count).map({ files[$0 % files.count] }) {
       let order = DemoOrder(sender: "alice", receiver: "bob", amount: "0.1")
       guard let answer = await stage.pay(order, to: [file.address], narrator) else { continue }
-      let node = answer["processed_by"]?.text ?? "-"
+      let node = answer.processedBy
       narrator.check(
         node == file.name, "alice pays bob 0.1 through \(file.name), processed by \(node)")
     }
@@ -182,7 +182,7 @@ struct DemoQuick: OperatorCommand {
     for number in 0..<6 {
       let file = stage.cluster.files[number % stage.cluster.files.count]
       let answer = await stage.pay(order, to: [file.address], narrator)
-      sequences.insert(answer?["event"]?["sequence"]?.text ?? "-")
+      sequences.insert((answer?.event.sequence).cell)
     }
     let named = sequences.sorted().joined(separator: ", ")
     narrator.check(

@@ -5,9 +5,7 @@ import PaymentFiles
 /// Finds the rows of an export that this cluster has made as steps of its operations. The export
 /// has made up their ids, so a node would pay them again.
 struct ExportCheck: Sendable {
-  private static let requestsMax = 8
-
-  let reader: Reader
+  let ledger: LedgerClient
 
   /// Where the row's operation is to be found.
   private enum Origin: Hashable {
@@ -35,7 +33,7 @@ struct ExportCheck: Sendable {
     let named = places.compactMap { origin, rows -> ReadPayment? in
       if case .id(let id) = origin { payments[rows[0]].with(id: id) } else { nil }
     }
-    let findings = try await reader.ledger.findings(of: named)
+    let findings = try await ledger.findings(of: named)
     for (payment, finding) in zip(named, findings) {
       if case .other = finding { continue }
       places[.id(payment.id)] = nil
@@ -47,7 +45,7 @@ struct ExportCheck: Sendable {
   /// those very operations, such as captures and refunds.
   func made(among reused: [Int], in payments: [ReadPayment]) async throws -> [Int] {
     // An export has a date for each row, also if its payment had no value date.
-    let findings = try await reader.ledger.findings(
+    let findings = try await ledger.findings(
       of: reused.map { payments[$0].undated })
     var undated: Set<Int> = []
     for case (let place, .same(.made)) in zip(reused, findings) { undated.insert(place) }
@@ -62,15 +60,8 @@ struct ExportCheck: Sendable {
   private func outcomes(of places: [Origin: [Int]], in payments: [ReadPayment]) async throws
     -> [Int: FileOutcome]
   {
-    try await withThrowingTaskGroup(of: [Int: FileOutcome].self) { tasks in
-      var decided: [Int: FileOutcome] = [:]
-      for (count, (origin, rows)) in places.enumerated() {
-        if count >= Self.requestsMax { decided.merge(try await tasks.next() ?? [:]) { $1 } }
-        tasks.addTask { try await outcomes(of: rows, in: payments, origin) }
-      }
-      for try await more in tasks { decided.merge(more) { $1 } }
-      return decided
-    }
+    try await concurrently(Array(places)) { try await outcomes(of: $1, in: payments, $0) }
+      .reduce(into: [:]) { $0.merge($1) { $1 } }
   }
 
   private func outcomes(of places: [Int], in payments: [ReadPayment], _ origin: Origin) async throws
@@ -92,17 +83,14 @@ struct ExportCheck: Sendable {
     switch origin {
     case .sequence(let given): sequence = given
     case .id(let id):
-      let path = "/v1/operations/" + String(decoding: id, as: UTF8.self).queryEncoded
-      sequence = try await reader.answer(path, [], or: [403, 404]).body?["event"]?["sequence"]?.text
-        .flatMap { UInt64($0) }
+      sequence = try await ledger.readableOperation(String(decoding: id, as: UTF8.self))?.sequence
     }
     guard let sequence, sequence > 0 else { return nil }
     let query = [("after", "\(sequence - 1)"), ("limit", "1"), ("entries", "false")]
-    let page = try await reader.answer("/v1/events", query, or: [403, 404, 409])
-    guard page.status != 403 else { return nil }
-    guard let event = page.body?["events"]?.elements?.first,
-      event["event"]?["sequence"]?.text == "\(sequence)"
-    else { return [] }
-    return try ExportRow.all(ofEvent: Array(event.description.utf8)[...])
+    let result: Result<FeedResponse, LedgerClient.Refusal> = try await ledger.get(
+      "/v1/events", query, or: [403, 404, 409])
+    if case .failure(let refusal) = result, refusal.status == 403 { return nil }
+    guard let event = try? result.get().events.first, event.sequence == sequence else { return [] }
+    return try ExportRow.all(ofEvent: Array(event.json.utf8)[...])
   }
 }

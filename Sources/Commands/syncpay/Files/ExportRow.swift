@@ -42,21 +42,20 @@ struct ExportRow {
   private init() {}
 
   /// Creates a row of `GET /transactions`.
-  init(_ row: JSONDocument) {
-    func text(_ name: String) -> String { row[name]?.text ?? "" }
-    id = text("transaction_id")
-    sender = text("sender")
-    receiver = text("receiver")
-    amount = text("amount")
-    currency = text("currency")
-    reference = text("reference")
-    seconds = text("timestamp")
-    node = text("processed_by")
-    valueDate = text("value_date")
-    sequence = row["event"]?["sequence"]?.text ?? ""
-    isMember = row["member"] != nil
-    isForced = row["force"]?.bool == true
-    if let step = row["step"]?.integer { distinguish(step: step) }
+  init(_ row: PaymentResponse) {
+    id = row.transactionID
+    sender = row.sender
+    receiver = row.receiver
+    amount = row.amount
+    currency = row.currency
+    reference = row.reference ?? ""
+    seconds = row.timestamp.text
+    node = row.processedBy
+    valueDate = row.valueDate ?? ""
+    sequence = String(row.event.sequence)
+    isMember = row.member != nil
+    isForced = row.force == true
+    if let step = row.step { distinguish(step: step) }
   }
 
   /// Gives the row an id of its own.

@@ -10,12 +10,11 @@ import PlainText
 /// another form.
 struct FileSender: Sendable {
 
-  let reader: Reader
+  let ledger: LedgerClient
   private let hasDates: Bool
   private let isProposal: Bool
   /// Whether the parts must still be checked for IBANs with wrong check digits.
   private var checksIBANs: Bool
-  private let ledger: LedgerClient
   /// Whether the rows may be more than plain payments, and so take a node longer.
   let hasMetadata: Bool
   /// The outcomes that are known without sending, keyed by the row's position in the file.
@@ -23,12 +22,13 @@ struct FileSender: Sendable {
 
   /// Prepares for a file, and throws if the ledger shows that it must not be paid. A pipe is
   /// checked part by part instead.
-  init(for file: inout PaymentFile, _ options: PaymentFileOptions, _ reader: Reader) async throws {
-    self.reader = reader
+  init(for file: inout PaymentFile, _ options: PaymentFileOptions, _ ledger: LedgerClient)
+    async throws
+  {
+    self.ledger = ledger
     hasDates = file.hasDates
     isProposal = file.options.isProposal
     checksIBANs = !options.allowInvalidIBANs
-    ledger = reader.ledger
     hasMetadata = hasDates || file.options.isHistory || file.isCreditTransfer || isProposal
     guard !file.isPipe else { return }
     if checksIBANs, file.survey.hasInvalidIBAN {
@@ -41,7 +41,7 @@ struct FileSender: Sendable {
     try file.rewind()
     guard file.isCreditTransfer else { return }
     decided = try await TransferCheck(
-      &file, allowsChanges: options.allowChangedMessage, asking: reader
+      &file, allowsChanges: options.allowChangedMessage, asking: ledger
     ).decided
   }
 
@@ -56,7 +56,7 @@ struct FileSender: Sendable {
         }
       }
     }
-    let accounts = try await LedgerAccounts(Set(named.map(\.key)), asking: reader)
+    let accounts = try await LedgerAccounts(Set(named.map(\.key)), asking: ledger)
     guard let (line, key) = named.first(where: { accounts.existing[$0.key] == nil }) else { return }
     throw FileFault(
       "line \(line): the IBAN '\(key.text)' has wrong check digits, and "
@@ -68,9 +68,9 @@ struct FileSender: Sendable {
   /// are their positions in the file.
   func decided(in part: [ReadPayment], rows: [Int]) async throws -> [Int: FileOutcome] {
     var found: [Int: FileOutcome] =
-      ExportCheck.concerns(part) ? try await ExportCheck(reader: reader).decided(part) : [:]
+      ExportCheck.concerns(part) ? try await ExportCheck(ledger: ledger).decided(part) : [:]
     if checksIBANs { try await requireIBANs(in: part) }
-    if isProposal { found.merge(try await ProposalCheck(reader: reader).decided(part)) { $1 } }
+    if isProposal { found.merge(try await ProposalCheck(ledger: ledger).decided(part)) { $1 } }
     for place in part.indices where !decided.isEmpty && found[place] == nil {
       found[place] = decided[rows[place]]
     }
@@ -103,7 +103,7 @@ struct FileSender: Sendable {
       if case .refused(_, isIDReused: true) = outcomes[$0] { true } else { false }
     }
     do {
-      for place in try await ExportCheck(reader: reader).made(among: reused, in: part) {
+      for place in try await ExportCheck(ledger: ledger).made(among: reused, in: part) {
         outcomes[place] = .made(isRepeated: true)
       }
     } catch { refusal = refusal ?? CommandFailure(any: error) }

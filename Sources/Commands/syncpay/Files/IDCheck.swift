@@ -10,7 +10,7 @@ struct IDCheck: Sendable {
   /// If this many of the first ids are unknown, the prefix is new.
   static let probeCount = 256
 
-  let reader: Reader
+  let ledger: LedgerClient
   let prefix: String
 
   /// Returns whether the cluster has ids that the file would get. Throws if one is another
@@ -37,7 +37,7 @@ struct IDCheck: Sendable {
         last = number
         askedCount += 1
       }
-      let found: [IDFinding] = try await reader.ledger.findings(
+      let found: [IDFinding] = try await ledger.findings(
         of: wanted.map(\.payment))
       for ((payment, isOwn), finding) in zip(wanted, found) where finding.isKnown {
         isInUse = true

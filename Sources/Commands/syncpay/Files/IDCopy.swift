@@ -46,13 +46,13 @@ struct IDCopy {
 
   /// Asks the cluster whether the ids are free, and writes the copy.
   func write(
-    _ file: inout PaymentFile, _ options: ReadingOptions, asking reader: Reader
+    _ file: inout PaymentFile, _ options: ReadingOptions, asking ledger: LedgerClient
   ) async throws {
-    let check = IDCheck(reader: reader, prefix: prefix)
+    let check = IDCheck(ledger: ledger, prefix: prefix)
     if access(proposal, F_OK) == 0 {
       var proposed = try PaymentFile(onHost: try HostInput(proposal).input, options.ofCopy)
       let first: [ReadPayment] = try proposed.next(countMax: IDCheck.probeCount)
-      guard try await !reader.ledger.findings(of: first).contains(where: \.isKnown)
+      guard try await !ledger.findings(of: first).contains(where: \.isKnown)
       else {
         throw Self.exists(proposal)
       }
@@ -62,7 +62,7 @@ struct IDCopy {
       var other = options
       other.idPrefix = "run-\(prefix)"
       var offered = try PaymentFile(onHost: try HostInput(path).input, other)
-      _ = try await IDCheck(reader: reader, prefix: "run-\(prefix)").isInUse(by: &offered)
+      _ = try await IDCheck(ledger: ledger, prefix: "run-\(prefix)").isInUse(by: &offered)
       try Self.write(&offered, to: proposal)
       throw FileFault(
         "\(objection) Choose another prefix, or pay \(proposal), which has ids like"

@@ -17,12 +17,10 @@ extension BookZone {
 
 extension BookCalendar {
   /// Reads the time zone and the closings of the books, which decide the day of each operation.
-  static func current(asking reader: Reader) async throws -> BookCalendar {
-    let unreadable = CommandFailure(.refused, "the node does not report the books' calendar.")
+  static func current(asking ledger: LedgerClient) async throws -> BookCalendar {
     // Most closings have the same zone.
     var zones: [String: BookZone] = [:]
-    func zone(of json: JSONDocument) throws -> BookZone {
-      guard let name = json["zone"]?.text else { throw unreadable }
+    func zone(named name: String) throws -> BookZone {
       guard let zone = zones[name] ?? BookZone.onHost(named: name) else {
         throw CommandFailure(
           .refused, "this host has no data for the zone \(name). Install tzdata.")
@@ -30,16 +28,12 @@ extension BookCalendar {
       zones[name] = zone
       return zone
     }
-    try await reader.waitForIndex()
-    let periods: JSONDocument = try await reader.get("/v1/periods")
-    guard let closings = periods["closings"]?.elements else { throw unreadable }
+    let periods: PeriodsResponse = try await ledger.periods()
     return BookCalendar(
-      zone: try zone(of: periods),
-      closings: try closings.map { json in
-        guard let through = json["through"]?.text.flatMap({ Day(text: $0.utf8) }),
-          let sequence = json["sequence"]?.text.flatMap({ UInt64($0) })
-        else { throw unreadable }
-        return (through, EventSequence(sequence), try zone(of: json))
+      zone: try zone(named: periods.zone),
+      closings: try periods.closings.map {
+        let sequence = EventSequence(UInt64(clamping: $0.sequence))
+        return (try Day(inResponse: $0.through), sequence, try zone(named: $0.zone))
       })
   }
 }

@@ -169,8 +169,12 @@ extension ReadingOptions {
   /// Takes the current time from the ledger, whose clock differs from the host's in a sandbox. If
   /// no node responds soon, the host's time stays.
   mutating func useTime(of nodes: NodeOptions) async {
-    let health: JSONDocument? = try? await nodes.brief.read { try await $0.get("/health") }
-    guard let seconds = health?["timestamp"]?.double, (0..<4.3e9).contains(seconds) else { return }
-    setTime(Int64(seconds) * 1_000_000_000)
+    let health: HealthResponse? = try? await nodes.brief.withLedger(.local) {
+      try await $0.get("/health")
+    }
+    guard let health, case let seconds = health.timestamp.nanoseconds / 1_000_000_000,
+      (0..<4_300_000_000).contains(seconds)
+    else { return }
+    setTime(seconds * 1_000_000_000)
   }
 }

@@ -12,7 +12,7 @@ struct ProposalCheck: Sendable {
     let stamp: ProposalStamp
   }
 
-  let reader: Reader
+  let ledger: LedgerClient
 
   /// Returns the outcomes of the rows that must not be sent, by their places. Throws if the client
   /// may not check them.
@@ -53,34 +53,35 @@ struct ProposalCheck: Sendable {
   {
     let account: AccountKey = source.account
     let query: [(String, String?)] = [("currency", account.currency.code)]
-    let now: Answer = try await reader.answer(account.path, query, or: [403, 404])
-    guard now.status != 403 else {
+    let now: Result<LedgerAccount, LedgerClient.Refusal> = try await ledger.get(
+      account.path, query, or: [403, 404])
+    if case .failure(let refusal) = now {
+      guard refusal.status == 403 else { return rows.map { _ in .current } }
       throw CommandFailure(
         .refused,
         "the proposal may be out of date. To check that, this client needs read:balance for "
           + "'\(account.text)'.")
     }
-    guard now.isSuccess else { return rows.map { _ in .current } }
     // A ledger that was restored may lack that event. The proposal has then seen nothing for sure.
-    let then: Answer = try await reader.answer(
-      account.path, query + [("at_sequence", "\(source.stamp.sequence)")], or: [400, 404, 409])
-    let seenCount: Int = then.isSuccess ? then.body?["entry_count"]?.integer ?? 0 : 0
+    let then: JSONDocument? = try await ledger.get(
+      account.path, query + [("at_sequence", "\(source.stamp.sequence)")], unless: [400, 404, 409])
+    let seenCount: Int = try then?.field("entry_count") ?? 0
     let first: Day = rows.map(\.searchedDays.lowerBound).min() ?? .first
     let last: Day = rows.map(\.searchedDays.upperBound).max() ?? .last
     let own = Set(rows.map(\.id))
-    let ledger = MirrorReader(reader, account: account.text, consistency: .linearizable)
-    try await ledger.waitForIndex()
-    let entries: [Movement] = try await ledger.movements(in: account.currency, first...last) {
+    let mirror = MirrorReader(ledger: ledger, account: account.text)
+    try await ledger.periods()
+    let entries: [Movement] = try await mirror.movements(in: account.currency, first...last) {
       $0.number > seenCount || own.contains($0.id)
     }.all
     let age = ProposalAge(rows, entries: entries, seenCount: UInt64(clamping: seenCount))
     // A client without read:events knows only what its own proposal has covered.
     let ids: [String] = age.otherProposals
     var stamps: [String: ProposalStamp] = [:]
-    let requests: [NodeRequest] = ids.map { .get("/v1/operations/" + $0.queryEncoded, []) }
-    try await reader.forEachAnswer(to: requests, or: [403, 404]) { place, answer in
-      let text: String? = answer.body?["metadata"]?[PaymentFile.basisColumn]?.text
-      stamps[ids[place]] = ProposalStamp(text: text ?? "")
+    for (id, event) in zip(
+      ids, try await concurrently(ids) { try await ledger.readableOperation($0) })
+    {
+      stamps[id] = event?.metadata?[PaymentFile.basisColumn].flatMap(ProposalStamp.init(text:))
     }
     return age.verdicts(stamps: stamps)
   }

@@ -14,7 +14,7 @@ struct TransferCheck {
   /// all stems together.
   private static let beyondCount = (each: 256, all: 65_536)
 
-  private let reader: Reader
+  private let ledger: LedgerClient
   /// The payments that were made in another form, by their place in the file.
   private(set) var decided: [Int: FileOutcome] = [:]
   /// The stems that the file has more than once, and how often.
@@ -32,9 +32,9 @@ struct TransferCheck {
   private var otherDigests: [String] = []
 
   /// Checks a file and rewinds it. Throws if it must not be paid.
-  init(_ file: inout PaymentFile, allowsChanges: Bool, asking reader: Reader) async throws {
+  init(_ file: inout PaymentFile, allowsChanges: Bool, asking ledger: LedgerClient) async throws {
     self.allowsChanges = allowsChanges
-    self.reader = reader
+    self.ledger = ledger
     var count = 0
     while case let part = try file.next(countMax: 4000), !part.isEmpty {
       try await check(part, after: count)
@@ -56,26 +56,22 @@ struct TransferCheck {
   /// Throws if a file with this `MsgId` was paid, but had other payments. If none of the ids is the
   /// same, only a search shows that, and a client without `read:events` cannot know it.
   private func requireNewMessage() async throws {
-    if !firstNew.isEmpty { try await reader.waitForIndex() }
+    if !firstNew.isEmpty { try await ledger.periods() }
     for payment in firstNew.values.sorted(by: { $0.line < $1.line }) {
-      var isPaid: Bool = !decided.isEmpty
-      var cursor: String?
-      repeat {
-        let query: [(String, String?)] = [
-          ("metadata." + CreditTransfer.messageKey, payment.transfer?.messageID),
-          ("account", NameText.trimmed(payment[.sender])), ("status", "applied"), ("limit", "1"),
-          ("cursor", cursor),
-        ]
-        let page: Answer = try await reader.answer("/v1/operations", query, or: [400, 403])
-        isPaid = isPaid || page.body?["operations"]?.elements?.isEmpty == false
-        cursor = try TransactionPage(page.body ?? .null).cursor(after: cursor)
-      } while cursor != nil && !isPaid
-      if isPaid { throw Self.changed(payment) }
+      guard decided.isEmpty else { throw Self.changed(payment) }
+      guard let message = payment.transfer?.messageID else { continue }
+      var found = ledger.operations(
+        metadata: [CreditTransfer.messageKey: message], account: NameText.trimmed(payment[.sender]),
+        isApplied: true
+      ).adding([("limit", "1")]).makeAsyncIterator()
+      do {
+        if try await found.next() != nil { throw Self.changed(payment) }
+      } catch ClientError.refused(let status, _, _) where [400, 403].contains(status) {}
     }
   }
 
   private func known(_ payments: [ReadPayment]) async throws -> [ReadPayment] {
-    let findings = try await reader.ledger.findings(of: payments)
+    let findings = try await ledger.findings(of: payments)
     return zip(payments, findings).filter(\.1.isKnown).map(\.0)
   }
 
@@ -83,7 +79,7 @@ struct TransferCheck {
     var others = [Int]()
     var seconds = [String: ReadPayment]()
     var respelled = [[UInt8]: ReadPayment]()
-    for (place, finding) in try await reader.ledger.findings(of: part, hasMetadata: true)
+    for (place, finding) in try await ledger.findings(of: part, hasMetadata: true)
       .enumerated()
     {
       guard let transfer = part[place].transfer else { continue }
@@ -116,7 +112,7 @@ struct TransferCheck {
     var digests: [String?] = [nil] + otherDigests
     while !others.isEmpty, let digest = digests.popLast() {
       let forms = others.map { part[$0].with(fileDigest: digest) }
-      let findings: [IDFinding] = try await reader.ledger.findings(of: forms, hasMetadata: true)
+      let findings: [IDFinding] = try await ledger.findings(of: forms, hasMetadata: true)
       for case (let place, .same(let outcome)) in zip(others, findings) {
         decided[count + place] = outcome
       }
@@ -130,7 +126,7 @@ struct TransferCheck {
     // Also try the forms in which release 1.2.0 and feature levels below 4 record the payment.
     for isEarlier in [true, false] where !others.isEmpty {
       let forms = others.map { isEarlier ? part[$0].earlier : part[$0] }
-      let findings: [IDFinding] = try await reader.ledger.findings(of: forms)
+      let findings: [IDFinding] = try await ledger.findings(of: forms)
       for case (let place, .same(let outcome)) in zip(others, findings) {
         decided[count + place] = outcome
         if !isEarlierChecked { try await requireNotOlder(part[place]) }
@@ -147,9 +143,7 @@ struct TransferCheck {
 
   /// Returns the digest of the file from which the payment with this id was made.
   private func fileDigest(of payment: ReadPayment) async throws -> String? {
-    let path: String = "/v1/operations/" + payment[.transactionID].queryEncoded
-    let record: JSONDocument? = try await reader.answer(path, [], or: [403, 404]).body
-    return record?["metadata"]?[CreditTransfer.digestKey]?.text
+    try await ledger.readableOperation(payment[.transactionID])?.metadata?[CreditTransfer.digestKey]
   }
 
   private static func changed(_ payment: ReadPayment) -> FileFault {
@@ -162,13 +156,8 @@ struct TransferCheck {
   /// Throws if an equal payment without metadata was made before this file requested it, because it
   /// must then be a different one.
   private func requireNotOlder(_ payment: ReadPayment) async throws {
-    let path = "/transactions/" + payment[.transactionID].queryEncoded
-    let record = try await reader.answer(
-      path, [("consistency", "linearizable")], or: [400, 403, 404]
-    ).body
-    guard let time = record?["timestamp"]?.nanoseconds, let day = payment.transfer?.day else {
-      return
-    }
+    let record: LedgerEvent? = try await ledger.readableOperation(payment[.transactionID])
+    guard let time = record?.correctedNanoseconds, let day = payment.transfer?.day else { return }
     // Use the time zone that is furthest ahead of UTC.
     let made = TimeText.text(nanoseconds: time + 14 * 3_600_000_000_000).prefix(10)
     if made < day { throw Self.fault(payment, "was paid before \(day)") }

@@ -51,35 +51,34 @@ struct BalanceCheck {
 
   /// Returns the balances that differ from the ledger's with the added rows, by day. `missing`
   /// lists accounts that are known not to exist.
-  func differences(asking reader: Reader, missing: Set<AccountKey> = []) async throws
+  func differences(asking ledger: LedgerClient, missing: Set<AccountKey> = []) async throws
     -> [Difference]
   {
     var balances: [Int128] = changes
     for own in positionsByAccount.values {
       for (before, place) in zip(own, own.dropFirst()) { balances[place] += balances[before] }
     }
-    try await reader.waitForIndex()
+    try await ledger.periods()
     let byDay: [Day: [Int]] = Dictionary(
       grouping: stated.indices.filter { !missing.contains(stated[$0].account) },
       by: { stated[$0].day })
     let singles: [Int] = byDay.values.filter { $0.count <= Self.singleCountMax }.flatMap(\.self)
-    let requests = singles.lazy.map { stated[$0] }.map {
-      NodeRequest.get(
-        $0.account.path, [("currency", $0.account.currency.code), ("on", "\($0.day)")])
+    let found: [JSONDocument?] = try await concurrently(singles.map { stated[$0] }) {
+      try await ledger.get(
+        $0.account.path, [("currency", $0.account.currency.code), ("on", "\($0.day)")],
+        unless: [404])
     }
-    try await reader.forEachAnswer(to: requests, or: [404]) { number, answer in
-      guard answer.isSuccess else { return }
-      balances[singles[number]] += try units(answer.body?["balance"], at: singles[number])
+    for case (let place, let account?) in zip(singles, found) {
+      let balance: ExactAmount = try account.field("balance")
+      balances[place] += try balance.minorUnits(of: stated[place].account.currency)
     }
     for (day, own) in byDay where own.count > Self.singleCountMax {
-      let wanted: [[UInt8]: [Int]] = Dictionary(grouping: own) { stated[$0].account.name }
-      let query: [(String, String?)] = [("through", "\(day)"), ("limit", "10000")]
-      try await reader.forEachPage(of: "rows", at: "/v1/trial-balance", query) { rows in
+      let wanted: [AccountKey: [Int]] = Dictionary(grouping: own) { stated[$0].account }
+      try await ledger.forEachPage(
+        of: "rows", at: "/v1/trial-balance", [("through", "\(day)")], pageSize: 10_000
+      ) { (rows: [TrialBalance.Row], _) in
         for row in rows {
-          for place in wanted[Array((row["name"]?.text ?? "").utf8)] ?? []
-          where stated[place].account.currency.code == row["currency"]?.text {
-            balances[place] += try units(row["closing"], at: place)
-          }
+          for place in wanted[row.key] ?? [] { balances[place] += row.sums.closing }
         }
         return true
       }
@@ -87,14 +86,6 @@ struct BalanceCheck {
     return zip(stated, balances).filter { !$0.equals($1) }.map {
       Difference(stated: $0, minorUnits: $1)
     }
-  }
-
-  private func units(_ value: JSONDocument?, at place: Int) throws(CommandFailure) -> Int128 {
-    let decimals: Int = stated[place].account.currency.exponent
-    guard let units = value?.text.flatMap({ Amount.units(of: $0, decimals: decimals) }) else {
-      throw CommandFailure(.refused, "the node's response has no balance.")
-    }
-    return units
   }
 }
 

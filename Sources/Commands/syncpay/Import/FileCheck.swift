@@ -46,11 +46,11 @@ final class FileCheck {
     findings = LedgerFindings(file.survey)
     let (keys, first) = try Self.accounts(in: &file)
     var rules = ClusterPolicy()
-    if let first { rules = try await LedgerAccounts.rules(sender: first, asking: sender.reader) }
-    accounts = try await LedgerAccounts(keys.union(balances?.accounts ?? []), asking: sender.reader)
+    if let first { rules = try await LedgerAccounts.rules(sender: first, asking: sender.ledger) }
+    accounts = try await LedgerAccounts(keys.union(balances?.accounts ?? []), asking: sender.ledger)
     self.purpose = purpose
     self.balances = balances
-    hasPrincipal = sender.reader.client.hasCredentials
+    hasPrincipal = sender.ledger.hasCredentials
     forecast = PaymentForecast(rules, seed: .random(in: 0 ... .max))
     if purpose != .payment, let key = accounts.hidden.min() {
       throw CommandFailure(
@@ -131,12 +131,12 @@ final class FileCheck {
     var payments: [ReadPayment] = part.payments
     func ask(_ places: some Collection<Int>) async throws -> [Verdict] {
       let lines = places.map { payments[$0].operationLine(hasMetadata: sender.hasMetadata) }
-      return try await sender.reader.ledger.trials(of: lines, isBrief: true).map(verdict)
+      return try await sender.ledger.trials(of: lines, isBrief: true).map(verdict)
     }
     var verdicts: [Verdict] = try await ask(payments.indices)
     var reused: [Int] { verdicts.indices.filter { verdicts[$0].code == OutcomeCode.idReused.name } }
     if ExportCheck.concerns(payments) {
-      let made: [Int] = try await ExportCheck(reader: sender.reader).made(
+      let made: [Int] = try await ExportCheck(ledger: sender.ledger).made(
         among: reused, in: payments)
       for place in made { verdicts[place] = .made }
     }

@@ -105,21 +105,15 @@ struct ImportCommand: OperatorCommand {
       // That copy is numbered by line, so its payments would get other ids here.
       if let idPrefix { try IDCopy(path: file, prefix: idPrefix).requireAbsent() }
       let input = try HostInput(file)
-      try await nodes.withClient { client in
-        let view: ClusterView = try await nodes.reachOne(client)
-        guard !view.nodes.isEmpty else { throw CommandFailure.silent(view) }
-        try await run(
-          input, options,
-          Reader(client: client, nodes: view.nodes, timeout: nodes.timeoutDuration, isPatient: true)
-        )
-      }
+      try await nodes.withLedger(waits: true) { try await run(input, options, $0) }
     } catch let fault as FileFault {
       throw CommandFailure(.usage, fault.text(outcome: "No row was sent."))
     }
   }
 
-  private func run(_ input: HostInput, _ given: ReadingOptions, _ reader: Reader) async throws {
-    let (options, today) = try await completed(given, reader)
+  private func run(_ input: HostInput, _ given: ReadingOptions, _ ledger: LedgerClient) async throws
+  {
+    let (options, today) = try await completed(given, ledger)
     Terminal.progress("reading \(file) …")
     var history = try PaymentFile(onHost: try input.whole(), options)
     let stated: BalanceCheck? = try balances.map { path in
@@ -130,8 +124,8 @@ struct ImportCommand: OperatorCommand {
     }
     try describe(&history, today: today)
     try fileOptions.saveLayout(of: history)
-    let sender = try await FileSender(for: &history, fileOptions, reader)
-    if force { try await requireForce(&history, reader) }
+    let sender = try await FileSender(for: &history, fileOptions, ledger)
+    if force { try await requireForce(&history, ledger) }
     var report = ImportReport(
       history.survey, nodes.format, balanceCount: stated?.stated.count)
     defer { report.finish() }
@@ -149,7 +143,7 @@ struct ImportCommand: OperatorCommand {
     try await importer.open(missing, isDry: false)
     await importer.send(&history, findings)
     try report.conclude(importer, madeBefore: findings.made.count)
-    guard let found = try await stated?.differences(asking: reader) else { return }
+    guard let found = try await stated?.differences(asking: ledger) else { return }
     report.show(afterwards: found)
     guard found.isEmpty else {
       throw CommandFailure(.refused, "all rows are booked, but the balances differ.")
@@ -157,20 +151,17 @@ struct ImportCommand: OperatorCommand {
   }
 
   /// Adds what the ledger knows to the options.
-  private func completed(_ given: ReadingOptions, _ reader: Reader) async throws -> (
+  private func completed(_ given: ReadingOptions, _ ledger: LedgerClient) async throws -> (
     ReadingOptions, today: Day
   ) {
-    try await reader.waitForIndex()
-    let periods: JSONDocument = try await reader.get("/v1/periods")
-    guard let zone = periods["zone"]?.text,
-      let today = periods["today"]?.text.flatMap({ Day(text: $0.utf8) })
-    else { throw CommandFailure(.refused, "the node does not report the time zone of the books.") }
+    let periods: PeriodsResponse = try await ledger.periods()
+    let today = try Day(inResponse: periods.today)
     var options: ReadingOptions = given
     await options.useTime(of: nodes)
     options.isHistory = true
     options.today = today.description
-    options.currencies = CurrencyList(defined: try await reader.get("/v1/currencies"))
-    options.zone = BookZone.onHost(named: zone)
+    options.currencies = try await ledger.definedCurrencies()
+    options.zone = BookZone.onHost(named: periods.zone)
     return (options, today)
   }
 
@@ -189,14 +180,14 @@ struct ImportCommand: OperatorCommand {
     try survey.require(fileOptions, mark: history.options.decimalMark)
   }
 
-  private func requireForce(_ history: inout PaymentFile, _ reader: Reader) async throws {
+  private func requireForce(_ history: inout PaymentFile, _ ledger: LedgerClient) async throws {
     try history.rewind()
     guard var payment = try history.next(countMax: 1000).first(where: { (try? $0.drafts()) != nil })
     else { return }
     payment.isForced = true
     payment = payment.with(id: TransactionID.random().bytes)
     let line: OperationLine = payment.operationLine(hasMetadata: false)
-    guard let item = try await reader.ledger.trials(of: [line], isBrief: true)[0],
+    guard let item = try await ledger.trials(of: [line], isBrief: true)[0],
       item.errorStatus == 403
     else { return }
     throw CommandFailure(
@@ -216,12 +207,12 @@ struct ImportCommand: OperatorCommand {
       let findings = check.findings
       let accounts = check.accounts
       let differences: [BalanceCheck.Difference] =
-        try await check.balances?.differences(asking: sender.reader, missing: accounts.missing)
+        try await check.balances?.differences(asking: sender.ledger, missing: accounts.missing)
         ?? []
       // The last batch of an interrupted run may have been applied during the check.
       if attempt < 3, findings.rejected.count + findings.forced.count + differences.count > 0,
         try await LedgerAccounts(
-          accounts.missing.union(accounts.existing.keys), asking: sender.reader
+          accounts.missing.union(accounts.existing.keys), asking: sender.ledger
         ).existing
           != accounts.existing
       {

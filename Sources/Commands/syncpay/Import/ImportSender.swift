@@ -26,7 +26,7 @@ struct ImportSender {
 
   /// Opens accounts, or (`isDry`) checks that the client may. Throws unless all of them exist then.
   func open(_ accounts: [AccountKey], isDry: Bool) async throws {
-    let reader: Reader = sender.reader
+    let ledger: LedgerClient = sender.ledger
     for start in stride(from: 0, to: accounts.count, by: 500) {
       let part: ArraySlice<AccountKey> = accounts[start...].prefix(500)
       let openings: [OperationLine] = part.map { key in
@@ -36,7 +36,7 @@ struct ImportSender {
           "account": .string(key.text), "currency": .string(key.currency.code),
         ])
       }
-      let (deliveries, failure) = await reader.ledger.deliver(
+      let (deliveries, failure) = await ledger.deliver(
         openings, BatchOptions(isDry: isDry, hasEntries: false))
       if let failure {
         throw CommandFailure(
@@ -50,7 +50,7 @@ struct ImportSender {
         reason.map { (key, $0) }
       }
       // Another client may have opened them meanwhile.
-      let existing = try await LedgerAccounts(Set(failed.map(\.key)), asking: reader).existing
+      let existing = try await LedgerAccounts(Set(failed.map(\.key)), asking: ledger).existing
       if let (key, reason) = failed.first(where: { existing[$0.key] == nil }) {
         throw CommandFailure(
           .refused, "the account '\(key.text)' cannot be opened: \(reason). No row was sent.")

@@ -19,60 +19,60 @@ struct LedgerAccounts {
   /// The accounts that the client may not read.
   private(set) var hidden: Set<AccountKey> = []
 
-  init(_ keys: Set<AccountKey>, asking reader: Reader) async throws {
+  init(_ keys: Set<AccountKey>, asking ledger: LedgerClient) async throws {
     var open: Set<AccountKey> = keys
-    let isListed: Bool = try await list(&open, reader)
+    let isListed: Bool = try await list(&open, ledger)
     // The list of a client with credentials may leave accounts out.
-    guard !isListed || reader.client.hasCredentials else {
+    guard !isListed || ledger.hasCredentials else {
       missing = open
       return
     }
     let rest: [AccountKey] = Array(open)
-    let requests = rest.lazy.map { NodeRequest.get($0.path, [("currency", $0.currency.code)]) }
-    try await reader.forEachAnswer(to: requests, or: [403, 404]) { place, answer in
-      switch answer.status {
-      case 403: hidden.insert(rest[place])
-      case 404: missing.insert(rest[place])
-      default: existing[rest[place]] = try Account(answer.body ?? .null, rest[place].currency)
+    let results: [Result<LedgerAccount, LedgerClient.Refusal>] = try await concurrently(rest) {
+      try await ledger.get($0.path, [("currency", $0.currency.code)], or: [403, 404])
+    }
+    for (key, result) in zip(rest, results) {
+      switch result {
+      case .success(let account): existing[key] = try Account(account, key.currency)
+      case .failure(let refusal) where refusal.status == 403: hidden.insert(key)
+      case .failure: missing.insert(key)
       }
     }
   }
 
   /// Reads the list of all accounts while that is cheaper than single reads. Returns whether it has
   /// reached the end.
-  private mutating func list(_ open: inout Set<AccountKey>, _ reader: Reader) async throws -> Bool {
-    var pagesLeft: Int = open.count / Self.pageCost
-    guard pagesLeft > 0,
-      try await reader.answer("/v1/accounts", [("limit", "1")], or: [403]).isSuccess
-    else { return false }
+  private mutating func list(_ open: inout Set<AccountKey>, _ ledger: LedgerClient) async throws
+    -> Bool
+  {
+    let limit: Int = open.count / Self.pageCost * 1000
+    guard limit > 0 else { return false }
     let currencies: [String: Currency] = Dictionary(open.map { ($0.currency.code, $0.currency) }) {
       $1
     }
-    try await reader.forEachPage(of: "accounts", at: "/v1/accounts", [("limit", "1000")]) { page in
-      for item in page {
-        guard let currency = currencies[item["currency"]?.text ?? ""],
-          let key = open.remove(
-            AccountKey(name: Array((item["account"]?.text ?? "").utf8), currency: currency))
-        else { continue }
-        existing[key] = try Account(item, currency)
-      }
-      pagesLeft -= 1
-      return pagesLeft >= 0 && !open.isEmpty
-    }
-    return pagesLeft >= 0
+    do {
+      return try await ledger.forEachPage(of: "accounts", at: "/v1/accounts", limit: limit) {
+        (page: [LedgerAccount], _) in
+        for item in page {
+          guard let currency = currencies[item.currency],
+            let key = open.remove(AccountKey(name: Array(item.name.utf8), currency: currency))
+          else { continue }
+          existing[key] = try Account(item, currency)
+        }
+        return !open.isEmpty
+      } == nil
+    } catch ClientError.refused(403, _, _) { return false }
   }
 
   /// Returns the rules `accounts.open` and `accounts.overdraft`. `sender` is an account from which
   /// the client may pay.
-  static func rules(sender: AccountKey, asking reader: Reader) async throws
+  static func rules(sender: AccountKey, asking ledger: LedgerClient) async throws
     -> ClusterPolicy
   {
     var policy = ClusterPolicy()
-    let query: [(String, String?)] = [("consistency", Consistency.linearizable.rawValue)]
-    if let all = try await reader.answer("/v1/policy", query, or: [403]).body?["policy"]?.elements {
+    if let all: RulesResponse = try await ledger.get("/v1/policy", unless: [403]) {
       for key in AccountRules.keys {
-        let text: String? = all.first { $0["key"]?.text == key.name }?["value"]?.text
-        guard let value = text.flatMap(key.value) else {
+        guard let value = try all.rule(key.name).value.flatMap(key.value) else {
           throw CommandFailure(.refused, "the node's response lacks the rule \(key.name).")
         }
         policy.set(key, to: value)
@@ -89,7 +89,7 @@ struct LedgerAccounts {
       "currency": .string(sender.currency.code), "type": "payment",
       "transaction_id": .string(TransactionID.random().text),
     ]
-    let item: BatchItem? = try await reader.ledger.trials(
+    let item: BatchItem? = try await ledger.trials(
       of: [OperationLine(trial)], isBrief: true)[0]
     let code: String? = item?.code
     let isStrict: Bool = code == OutcomeCode.unknownAccount.name || item?.errorStatus != nil
@@ -101,33 +101,29 @@ struct LedgerAccounts {
 
 extension LedgerAccounts.Account {
   /// Reads an account as a node reports it.
-  init(_ json: JSONDocument, _ currency: Currency) throws(CommandFailure) {
-    func units(_ name: String, in object: JSONDocument? = nil) -> Int128? {
-      (object ?? json)[name]?.text.flatMap { Amount.units(of: $0, decimals: currency.exponent) }
+  init(_ account: LedgerAccount, _ currency: Currency) throws {
+    func units(_ amount: ExactAmount) throws -> Int128 { try amount.minorUnits(of: currency) }
+    guard let status = AccountStatus.allCases.first(where: { $0.name == account.state }) else {
+      throw CommandFailure(.refused, "an account has the unknown state '\(account.state)'.")
     }
-    guard let balance = units("balance"), let heldIn = units("held_in"),
-      let heldOut = units("held_out"),
-      let status = AccountStatus.allCases.first(where: { $0.name == json["state"]?.text })
-    else {
-      throw CommandFailure(.refused, "the node's response is not an account in \(currency.code).")
-    }
-    sums.balance = balance
-    sums.heldIn = heldIn
-    sums.heldOut = heldOut
+    sums.balance = try units(account.sums.balance)
+    sums.heldIn = try units(account.sums.heldIn)
+    sums.heldOut = try units(account.sums.heldOut)
     terms.status = status
-    terms.isUnopened = json["opened"]?.bool == false
-    terms.ceiling = units("ceiling")
+    terms.isUnopened = account.isUnopened
+    terms.ceiling = try account.ceiling.map(units)
     terms.floor =
-      json["floor"] == "unlimited" ? .unlimited : units("floor").map { .amount($0) } ?? .byRule
-    let limits: [JSONDocument] = json[SpendingChange.listField]?.elements ?? []
+      try account.floor.map {
+        $0 == "unlimited" ? .unlimited : .amount(try units(.init(reading: .string($0))))
+      } ?? .byRule
     allowances = Allowances(
-      SpendingPeriod.allCases.compactMap { period in
-        guard let limit = limits.first(where: { $0["per"]?.text == period.name }),
-          let most = units("amount", in: limit)
+      try SpendingPeriod.allCases.compactMap { period in
+        guard let limit = account.spendingLimits?.first(where: { $0.per.rawValue == period.name })
         else { return nil }
         var allowance = Allowance(
-          SpendingLimit(max(most, 0), per: period), today: .first, eras: EraStarts())
-        allowance.spent = max(units("spent", in: limit) ?? 0, 0)
+          SpendingLimit(max(try units(limit.amount), 0), per: period), today: .first,
+          eras: EraStarts())
+        allowance.spent = max(try units(limit.spent ?? .zero), 0)
         return allowance
       })
   }
@@ -135,5 +131,5 @@ extension LedgerAccounts.Account {
 
 extension AccountKey {
   /// The path of the account's resource.
-  var path: String { "/v1/accounts/" + text.queryEncoded }
+  var path: String { LedgerClient.path(of: text) }
 }

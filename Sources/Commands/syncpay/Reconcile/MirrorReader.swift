@@ -12,44 +12,26 @@ struct MirrorReader {
   /// The maximum number of proposed ids that are looked up. If a later one is already used, it is
   /// refused when it is paid.
   private static let lookupCountMax = 1000
-  private static let unreadable = CommandFailure(.refused, "the node's response has no entries.")
 
-  private let reader: Reader
-  private let account: String
-  private let consistency: (String, String?)
-
-  init(_ reader: Reader, account: String, consistency: Consistency) {
-    self.reader = reader
-    self.account = account
-    self.consistency = ("consistency", consistency.rawValue)
-  }
+  let ledger: LedgerClient
+  let account: String
 
   /// Returns the currency with this code. Without a code, it returns the account's currency if
   /// there is only one.
   func currency(_ given: String?) async throws -> Currency {
-    let all = try await reader.get("/v1/currencies", [consistency])["currencies"]?.elements ?? []
-    var code = given
-    if code == nil {
-      let accounts = try await reader.get("/v1/accounts", [("prefix", account), consistency])
-      let own = (accounts["accounts"]?.elements ?? []).filter { $0["account"]?.text == account }
-      guard own.count == 1 else {
-        throw CommandFailure(.usage, "the statements name no currency: pass --currency.")
-      }
-      code = own[0]["currency"]?.text
+    let own: [LedgerAccount] = given == nil ? try await ledger.accounts(named: [account]) : []
+    guard let code = given ?? (own.count == 1 ? own[0].currency : nil) else {
+      throw CommandFailure(.usage, "the statements name no currency: pass --currency.")
     }
-    guard let code,
-      let decimals = all.first(where: { $0["currency"]?.text == code })?["decimals"]?.integer,
+    guard let decimals = try await ledger.currencies().first(where: { $0.code == code })?.decimals,
       let currency = Currency(code: code.utf8, exponent: decimals)
-    else { throw CommandFailure(.usage, "the ledger has no currency \(code ?? "").") }
+    else { throw CommandFailure(.usage, "the ledger has no currency \(code).") }
     return currency
   }
 
-  func waitForIndex() async throws { try await reader.waitForIndex([consistency]) }
-
   /// Returns the last days of all closings, in ascending order.
   func closings() async throws -> [Day] {
-    let all = try await reader.get("/v1/periods", [consistency])["closings"]?.elements ?? []
-    return all.compactMap { $0["through"]?.text.flatMap { Day(text: $0.utf8) } }.sorted()
+    try await ledger.periods().closings.map { try Day(inResponse: $0.through) }.sorted()
   }
 
   /// Returns the wanted entries with these dates, and the balance before these dates.
@@ -57,32 +39,23 @@ struct MirrorReader {
     in currency: Currency, _ days: ClosedRange<Day>,
     where isWanted: (Movement) -> Bool = { _ in true }
   ) async throws -> (opening: Int128, all: [Movement]) {
-    func units(_ value: JSONDocument?) throws -> Int128 {
-      guard let units = value?.text.flatMap({ Amount.units(of: $0, decimals: currency.exponent) })
-      else { throw Self.unreadable }
-      return units
-    }
-    let query = [
+    let query: LedgerClient.Query = [
       ("account", account), ("currency", currency.code), ("from", "\(days.lowerBound)"),
-      ("through", "\(days.upperBound)"), ("limit", "10000"), consistency,
+      ("through", "\(days.upperBound)"),
     ]
     var all = [Movement]()
-    var cursor = String?.none
-    var dates = [String: Day]()
     var sum: Int128 = 0
-    while true {
-      let page = try await reader.get("/v1/movements", query + [("cursor", cursor)])
-      for row in page["movements"]?.elements ?? [] {
-        guard let number = row["number"]?.integer, let id = row["transaction_id"]?.text,
-          let text = row["date"]?.text, let date = dates[text] ?? Day(text: text.utf8)
-        else { throw Self.unreadable }
-        dates[text] = date
+    var ends: [ExactAmount] = []
+    try await ledger.forEachPage(of: "movements", at: "/v1/movements", query, pageSize: 10_000) {
+      (rows: [LedgerMovements.Movement], page) in
+      for row in rows {
         var one = Movement(
-          number: UInt64(clamping: number), id: id, date: date, amount: try units(row["amount"]))
-        one.other = row["other_account"]?.text ?? ""
-        one.reference = row["reference"]?.text ?? ""
-        one.endToEndID = row["end_to_end_id"]?.text ?? ""
-        one.batchID = row["payment_information_id"]?.text ?? ""
+          number: UInt64(clamping: row.number), id: row.transactionID,
+          date: try Day(inResponse: row.date), amount: try row.amount.minorUnits(of: currency))
+        one.other = row.otherAccount
+        one.reference = row.reference ?? ""
+        one.endToEndID = row.endToEndID ?? ""
+        one.batchID = row.paymentInformationID ?? ""
         sum += one.amount
         if isWanted(one) { all.append(one) }
       }
@@ -93,14 +66,14 @@ struct MirrorReader {
             + "\(days.lowerBound) through \(days.upperBound): choose a shorter period, or a "
             + "lower --transit.")
       }
-      cursor = try TransactionPage(page).cursor(after: cursor)
-      guard cursor == nil else { continue }
-      let opening = try units(page["opening"])
-      guard opening + sum == (try units(page["closing"])) else {
-        throw CommandFailure(.refused, "the account changed while it was read: run it again.")
-      }
-      return (opening, all)
+      ends = [try page.field("opening"), try page.field("closing")]
+      return true
     }
+    let opening: Int128 = try ends[0].minorUnits(of: currency)
+    guard opening + sum == (try ends[1].minorUnits(of: currency)) else {
+      throw CommandFailure(.refused, "the account changed while it was read: run it again.")
+    }
+    return (opening, all)
   }
 
   /// Returns the entries that were not compared and have the amount of a proposed payment, in
@@ -120,20 +93,17 @@ struct MirrorReader {
 
   /// Returns the sequence of the account's last entry, or 0 if it has none.
   func lastSequence(in currency: Currency) async throws -> UInt64 {
-    let page: JSONDocument = try await reader.get(
-      "/v1/accounts/\(account.queryEncoded)/entries",
-      [("currency", currency.code), ("order", "desc"), ("limit", "1"), consistency])
-    guard let entries = page["entries"]?.elements else { throw Self.unreadable }
-    return entries.first?["sequence"]?.text.flatMap { UInt64($0) } ?? 0
+    var entries = ledger.entries(of: account, currency: currency.code, isNewestFirst: true)
+      .adding([("limit", "1")]).makeAsyncIterator()
+    return UInt64(clamping: try await entries.next()?.sequence ?? 0)
   }
 
   /// Returns the ids of the account's open holds, by their totals and by what remains of them.
   func openHolds(in currency: Currency) async throws -> [Int128: String] {
     var holds: [Int128: String] = [:]
-    _ = try await forEach("holds", [("currency", currency.code)]) { hold in
-      for case let text? in [hold["amount"]?.text, hold["remaining"]?.text] {
-        guard let amount = Amount.units(of: text, decimals: currency.exponent) else { continue }
-        holds[amount] = hold["transaction_id"]?.text ?? ""
+    for try await hold in ledger.holds(account: account, currency: currency.code) {
+      for amount in [hold.amount, hold.remaining] {
+        holds[try amount.minorUnits(of: currency)] = hold.transactionID
       }
     }
     return holds
@@ -145,22 +115,16 @@ struct MirrorReader {
     guard let first = movements.map(\.date).min() else { return nil }
     var pairs: [String: [String: String]] = [:]
     // An operation may be dated a year after it was made.
-    let refusal: String? = try await search("type", "annotate", from: first + -366) { one in
-      guard let id = one["operation"]?.text else { return }
-      for pair in one["metadata"]?.members ?? [] {
-        pairs[id, default: [:]][pair.name] = pair.value.text
-      }
+    let refusal: String? = try await search(including: "annotate", from: first + -366) { one in
+      guard let id = one.operation, let added = one.metadata else { return }
+      pairs[id, default: [:]].merge(added) { $1 }
     }
     if let refusal { return "Annotations were not used for matching: \(refusal)" }
     var holds: [String: [String]] = [:]
     if !Set(pairs.keys).isSubset(of: movements.map(\.id)) {
-      _ = try await search("includes", "capture", from: first + -1) { one in
-        let ids: [String] = ([one] + (one["operations"]?.elements ?? [])).compactMap {
-          $0["hold"]?.text
-        }
-        if ids.contains(where: { pairs[$0] != nil }) {
-          holds[one["transaction_id"]?.text ?? ""] = ids
-        }
+      _ = try await search(including: "capture", from: first + -1) { one in
+        let ids: [String] = try one.legs().compactMap(\.value.hold)
+        if ids.contains(where: { pairs[$0] != nil }) { holds[one.transactionID] = ids }
       }
     }
     for place in movements.indices where !pairs.isEmpty {
@@ -175,32 +139,20 @@ struct MirrorReader {
 
   /// Visits the account's applied operations of a type, in order. Returns the node's refusal, if
   /// there is one.
-  private func search(
-    _ filter: String, _ type: String, from day: Day, _ visit: (JSONDocument) -> Void
-  ) async throws -> String? {
-    let query: [(String, String?)] = [
-      (filter, type), ("status", "applied"), ("order", "asc"),
-      ("from", "\(max(day, .first))T00:00:00Z"),
-    ]
-    return try await forEach("operations", query, refusing: [400, 403], visit)
-  }
-
-  /// Visits all elements of a list of the account.
-  private func forEach(
-    _ list: String, _ query: [(String, String?)], refusing statuses: [Int] = [],
-    _ visit: (JSONDocument) -> Void
-  ) async throws -> String? {
-    var cursor: String?
-    repeat {
-      let all: [(String, String?)] =
-        query + [("account", account), ("limit", "1000"), ("cursor", cursor), consistency]
-      let answer: Answer = try await reader.answer("/v1/\(list)", all, or: statuses)
-      guard answer.isSuccess, let page = answer.body else {
-        return answer.body?["error"]?.text ?? "the node has refused the search."
+  private func search(including type: String, from day: Day, _ visit: (LedgerEvent) throws -> Void)
+    async throws -> String?
+  {
+    let isLeg: Bool = type != "annotate"
+    do {
+      for try await operation in ledger.operations(
+        account: account, types: isLeg ? [] : [type], including: isLeg ? [type] : [],
+        isApplied: true, from: "\(max(day, .first))T00:00:00Z", isNewestFirst: false)
+      {
+        try visit(operation)
       }
-      (page[list]?.elements ?? []).forEach(visit)
-      cursor = try TransactionPage(page).cursor(after: cursor)
-    } while cursor != nil
+    } catch ClientError.refused(let status, _, let message) where [400, 403].contains(status) {
+      return message
+    }
     return nil
   }
 
@@ -208,12 +160,10 @@ struct MirrorReader {
   func avoidUsedIDs(in proposal: inout Proposal) async throws {
     var place = 0
     for _ in 0..<Self.lookupCountMax where place < proposal.payments.count {
-      let id = proposal.payments[place].id
-      let answer = try await reader.answer("/v1/operations/\(id)", [consistency], or: [403, 404])
-      switch answer.isSuccess ? answer.body?["status"]?.text : nil {
-      case "rejected": proposal.renumber(place)
-      case "applied": proposal.withholdPaid(place)
-      default: place += 1
+      switch try await ledger.readableOperation(proposal.payments[place].id)?.isApplied {
+      case false?: proposal.renumber(place)
+      case true?: proposal.withholdPaid(place)
+      case nil: place += 1
       }
     }
   }

@@ -129,8 +129,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
         among: all, numbers: bankAccount, name: name, currency: options.currency)
       let statements: [ReadStatement] = try balances.applied(to: chosen, options)
       let counts: [Int] = [all, statements].map { $0.reduce(0) { $0 + $1.entries.count } }
-      isExplained = try await reading.nodes.read { reader in
-        let ledger = MirrorReader(reader, account: name, consistency: reading.consistency)
+      isExplained = try await reading.withLedger { client in
+        let ledger = MirrorReader(ledger: client, account: name)
         let currency: Currency = try await ledger.currency(
           statements.lazy.compactMap(\.currency).first ?? options.currency)
         let bank = try BankAccount(
@@ -153,7 +153,8 @@ struct ReconcileCommand: OperatorCommand, FormattedCommand {
   private func reconcile(
     _ bank: BankAccount, _ sign: Mirror.Sign, _ decided: [DecidedMatch], _ ledger: MirrorReader
   ) async throws -> Reconciliation {
-    try await ledger.waitForIndex()
+    // This waits for the index, which the reads of movements need.
+    _ = try await ledger.closings()
     let currency: Currency = bank.currency
     var mirror = Mirror(name: name, sign: sign)
     let first = bank.days.lowerBound

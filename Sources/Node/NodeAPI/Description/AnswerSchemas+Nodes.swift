@@ -5,7 +5,7 @@ extension APISchema {
   static var nodes: [(String, APISchema)] {
     let alive = object(
       "", ["node_id": nodeName, "status": word("", ["ok", "healthy", "degraded"])])
-    let refusal = object("Why payments are refused", ["code": string(), "reason": string()]).orNull
+    let refusal: APISchema = named("Refusal").orNull
     let paymentCount = integer("Applied payments outside groups")
     let movementCount = integer("Applied payments, captures and refunds, also in groups")
     let health = alive.adding(
@@ -27,14 +27,18 @@ extension APISchema {
         "ledger_digest": string(),
         "ledger_time": object("The log's hybrid time, as its era and its wall time in nanoseconds"),
         "uptime": number("Seconds"),
-        "time_offset": number("Seconds"), "clock": object(StatusDescriptions.clock),
-        "peer_health": object(StatusDescriptions.peers),
+        "time_offset": number("Seconds"), "clock": clock,
+        "peer_health": map(
+          object("", ["status": string(), "healthy": boolean()]), StatusDescriptions.peers),
         "replication_status": object("By peer, like peer_health"),
         "pending_payments": integer("Payments that wait on this node for their outcome"),
         "peer_tls": string(), "members_index": integer(),
         "feature_level": integer(), "members": array(named("Node")), "policy": pairs,
         "raft_faults": map(integer(), StatusDescriptions.raftFaults),
-        "stamps_refused": array(object(StatusDescriptions.refusedTimestamps)),
+        "stamps_refused": array(
+          object(
+            StatusDescriptions.refusedTimestamps,
+            ["node": string(), "count": integer(), "ahead_max": number()])),
         "scrub": object(StatusDescriptions.scrub), "disk": object(StatusDescriptions.disk),
         "checkpoint": object("The newest signed checkpoint").orNull,
         "keys": map(pairs, "The public keys of each node"),
@@ -49,8 +53,29 @@ extension APISchema {
     let segment = object("", ["name": string(), "bytes": integer(), "sealed": boolean()])
     return [
       ("Alive", alive), ("Health", health), ("Status", status), ("Metrics", metrics),
+      ("Refusal", object("Why payments are refused", ["code": string(), "reason": string()])),
       ("Segments", object("", ["segments": array(segment)])),
     ]
+  }
+
+  private static var clock: APISchema {
+    let seconds: APISchema = number().orNull
+    let source: APISchema = object(
+      "",
+      [
+        "name": string(), "kind": string(), "verdict": string(), "reason": string(),
+        "offset": seconds, "bound": seconds, "delay": seconds, "jitter": seconds, "age": seconds,
+        "poll": seconds, "rate_ppb": integer().orNull, "reach": integer().orNull,
+        "samples": integer(), "used": integer(), "last_failure": string().orNull,
+      ])
+    return object(
+      StatusDescriptions.clock,
+      [
+        "status": string(), "reference": string(), "correction": number(), "bound": number(),
+        "drift_ppb": integer(), "epoch": integer(), "bound_growth_ppb?": integer(),
+        "residual?": number(), "void_after?": seconds, "steps?": integer(), "pauses?": integer(),
+        "sources": array(source),
+      ])
   }
 
   static var cluster: [(String, APISchema)] {
