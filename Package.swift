@@ -56,7 +56,7 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 /// The files of the console that are no Swift.
 let web = ["Web", "eslintrc.json", "tsconfig.json"]
 
-// The folders of Sources. Each may use only those before it.
+// The folders of Sources, each with its targets in the same folder of Tests. Each may use only those before it.
 
 let base: [Target] = [
   .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
@@ -73,6 +73,7 @@ let base: [Target] = [
   library("Bytes", ["CSHA256", "CSipHash"]),
   library("HybridTime", ["Bytes"]),
   library("PlainText", ["CHost", "Bytes"]),
+  tests("BaseTests", ["CSHA256", "Bytes", "HybridTime", "PlainText", "Telemetry", crypto]),
 ]
 
 let core: [Target] = [
@@ -94,6 +95,19 @@ let core: [Target] = [
   library("DerivedFiles", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
   library(
     "FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
+  tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
+  tests("EvidenceTests", ["Bytes", "Evidence"]),
+  tests(
+    "LedgerTests",
+    ["Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Ledger", "LedgerModel"]),
+  tests("RaftTests", ["Bytes", "Raft"]),
+  tests(
+    "ReplicaTests",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "DerivedFiles", "HostFiles",
+    ]),
+  tests("SegmentLogTests", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "HostFiles"]),
 ]
 
 let host: [Target] = [
@@ -111,6 +125,9 @@ let accounting: [Target] = [
     ["CExpat", "Bytes", "HybridTime", "PlainText", "SegmentLog", "LedgerRecords"]),
   library(
     "Reconciliation", ["Bytes", "PlainText", "LedgerRecords", "Reports", "Books", "PaymentFiles"]),
+  tests(
+    "PaymentFilesTests", ["Bytes", "SegmentLog", "LedgerRecords", "HostFiles", "PaymentFiles"]),
+  tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
 ]
 
 let audit: [Target] = [
@@ -125,6 +142,13 @@ let audit: [Target] = [
     [
       "Bytes", "HybridTime", "PlainText", "SegmentLog", "ClockSync", "LedgerRecords", "Ledger",
       "Books", "Reports", "Audit", heap, deque,
+    ]),
+  tests(
+    "AuditTests",
+    [
+      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
+      "Receipts", "Trust", "DerivedFiles", "FormatOne", "HostFiles", "Reports", "Books", "Audit",
+      "ClockAudit", "Backups", "LedgerModel",
     ]),
 ]
 
@@ -159,6 +183,20 @@ let node: [Target] = [
       "SmallHTTP", "Books", "Telemetry", "NodeRuntime", "NodeAPI", nioCore, nioPosix, nioHTTP1,
       nioSSL, x509, httpClient, lifecycle, logging,
     ]),
+  tests(
+    "NodeRuntimeTests",
+    [
+      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
+      "Ledger", "Replica", "Trust", "DerivedFiles", "HostFiles", "NodeRuntime",
+    ]),
+  tests(
+    "NodeServerTests",
+    [
+      "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "SQLite", "Certificates", "Books",
+      "Audit", "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
+      "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
+    ]),
 ]
 
 let client: [Target] = [
@@ -174,6 +212,7 @@ let client: [Target] = [
       "Bytes", "HybridTime", "PlainText", "LedgerRecords", "Receipts", httpClient, nioCore,
       nioPosix, nioHTTP1, nioSSL,
     ]),
+  tests("ClientTests", ["SyncpayKit", "SyncpayClient", nioCore, nioPosix]),
 ]
 
 let commands: [Target] = [
@@ -227,6 +266,13 @@ let commands: [Target] = [
       "Trust", "HostFiles", "SQLite", "Books", "Reports", "Audit", "ClockAudit", "NodeRuntime",
       "SyncpayClient", "TerminalKit", "CommandKit", "Buckets", "Backups", arguments,
     ]),
+  tests(
+    "CommandTests",
+    [
+      "PlainText", "ClockSync", "LedgerRecords", "PaymentFiles", "Audit", "Telemetry",
+      "SyncpayClient", "TerminalKit", "CommandKit", "ClusterKit", "Buckets", "ManualPages",
+      "syncpay", arguments,
+    ]),
 ]
 
 let development: [Target] = [
@@ -260,81 +306,22 @@ let development: [Target] = [
       "SyncpayClient", "TerminalKit", "CommandKit", "ClusterKit", arguments, histogram, nioCore,
       nioPosix, nioSSL,
     ]),
-]
-
-let testTargets: [Target] = [
-  tests("BytesTests", ["CSHA256", "Bytes", crypto]),
-  tests("HybridTimeTests", ["Bytes", "HybridTime"]),
-  tests("EvidenceTests", ["Bytes", "Evidence"]),
-  tests("JSONTextTests", ["Bytes", "PlainText"]),
-  tests("TelemetryTests", ["Telemetry"]),
-  tests("ClockSyncTests", ["Bytes", "HybridTime", "ClockSync"]),
-  tests("RaftTests", ["Bytes", "Raft"]),
-  tests(
-    "LedgerTests",
-    ["Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Ledger", "LedgerModel"]),
-  tests("SegmentLogTests", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "HostFiles"]),
-  tests(
-    "PaymentFilesTests", ["Bytes", "SegmentLog", "LedgerRecords", "HostFiles", "PaymentFiles"]),
-  tests("ReconciliationTests", ["Bytes", "LedgerRecords", "PaymentFiles", "Reconciliation"]),
-  tests("CertificatesTests", ["Bytes", "Certificates", x509]),
-  tests("TimelineTests", ["Bytes", "HybridTime", "ClockAudit"]),
-  tests(
-    "ReplicaTests",
-    [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
-      "Ledger", "Replica", "DerivedFiles", "HostFiles",
-    ]),
-  tests(
-    "NodeRuntimeTests",
-    [
-      "Bytes", "HybridTime", "Evidence", "SegmentLog", "Raft", "ClockSync", "LedgerRecords",
-      "Ledger", "Replica", "Trust", "DerivedFiles", "HostFiles", "NodeRuntime",
-    ]),
-  tests(
-    "AuditTests",
-    [
-      "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "LedgerRecords", "Ledger",
-      "Receipts", "Trust", "DerivedFiles", "FormatOne", "HostFiles", "Books", "Reports", "Audit",
-      "ClockAudit", "Backups", "LedgerModel",
-    ]),
-  tests(
-    "SimulationTests",
-    [
-      "Bytes", "HybridTime", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica", "NodeRuntime",
-      "Simulation",
-    ]),
-  tests(
-    "NodeServerTests",
-    [
-      "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "SQLite", "Certificates", "Books",
-      "Audit", "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
-      "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
-    ]),
-  tests("BindingsTests", ["Bindings"]),
-  tests("FuzzingTests", ["Bytes", "Fuzzing"]),
-  tests("SyncpayKitTests", ["SyncpayKit", "SyncpayClient"]),
-  tests("SyncpayClientTests", ["SyncpayClient", nioCore, nioPosix]),
-  tests("PlainTextTests", ["Bytes", "PlainText", "Telemetry"]),
-  tests("BucketsTests", ["SyncpayClient", "Buckets"]),
-  tests("ClusterKitTests", ["ClusterKit"]),
-  tests(
-    "CommandKitTests",
-    ["PlainText", "Audit", "SyncpayClient", "TerminalKit", "CommandKit", arguments]),
-  tests(
-    "syncpayCommandTests",
-    [
-      "PlainText", "ClockSync", "LedgerRecords", "PaymentFiles", "Telemetry", "SyncpayClient",
-      "TerminalKit",
-      "CommandKit", "ClusterKit", "ManualPages", "syncpay", arguments,
-    ]),
   tests(
     "BenchTests",
     [
       "Bytes", "PlainText", "SyncpayClient", "TerminalKit", "CommandKit", "syncpay-bench",
       arguments, nioCore, nioPosix,
     ]),
+  tests(
+    "DevelopmentTests",
+    [
+      "Bytes", "HybridTime", "SegmentLog", "Raft", "ClockSync", "Ledger", "Replica", "NodeRuntime",
+      "Simulation", "Fuzzing", "Bindings",
+    ]),
+]
+
+// These test the whole product, and lie directly in Tests.
+let wholeTests: [Target] = [
   tests("EndToEndTests", ["Bytes", "SyncpayKit", "SyncpayClient", "CommandKit"]),
   tests("SourceTests", []),
 ]
@@ -344,7 +331,9 @@ let folders: KeyValuePairs<String, [Target]> = [
   "Client": client, "Commands": commands, "Development": development,
 ]
 for (folder, targets) in folders {
-  for target in targets { target.path = "Sources/\(folder)/\(target.name)" }
+  for target in targets {
+    target.path = "\(target.isTest ? "Tests" : "Sources")/\(folder)/\(target.name)"
+  }
 }
 
 let package = Package(
@@ -374,7 +363,7 @@ let package = Package(
     .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2"),
     .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
   ],
-  targets: folders.flatMap(\.value) + testTargets
+  targets: folders.flatMap(\.value) + wholeTests
 )
 
 // `tools/test.sh --only` names test targets here. SwiftPM links all others into the same program,

@@ -24,8 +24,8 @@ while [ $# -gt 0 ]; do
     --debug) kind=debug ;;
     --optimized) kind=release ;;
     --only)
-      [[ ${2:-} == *Tests && -d Tests/$2 ]] ||
-        { say "test: --only needs one of: $(cd Tests && echo *Tests)" && exit 64; }
+      targets=$(find Tests -mindepth 1 -maxdepth 2 -type d -name '*Tests' -printf '%f ')
+      [[ " $targets" == *" ${2:-?} "* ]] || { say "test: --only needs one of: $targets" && exit 64; }
       only+=("$2")
       shift
       ;;
@@ -64,7 +64,7 @@ trap cleanup EXIT
 # in a session of their own, with the lowest priority. There nodes would miss heartbeats, and a test
 # may wait for minutes at each `await`, behind all the others.
 run_all() {
-  local waiting='Bench|ClusterKit|CommandKit|NodeServer|syncpayCommand'
+  local waiting='Bench|Command|NodeServer'
   local status=0 suite="^(EndToEndTests\.EndToEnd/\w+/|($waiting)Tests\.)"
   # Errors do not end a function that is called before ||.
   "${tests[@]}" --list-tests >"$scratch/list" ||

@@ -86,7 +86,7 @@ extension EndToEnd {
         "/usr/bin/env",
         [
           "python3", Self.folder.path + "/answers.py",
-          SecondReader.repository + "/Tests/NodeServerTests/Transcripts/http.txt",
+          SecondReader.repository + "/Tests/Node/NodeServerTests/Transcripts/http.txt",
         ], log: log)
       defer { node.end() }
       let port = try eventually("the server has printed its port") {

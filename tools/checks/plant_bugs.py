@@ -47,7 +47,7 @@ AREAS = {
     ),
     "recovery": Area(["Core/SegmentLog/Recovery"], ["SegmentLogTests"]),
     "timeline": Area(
-        ["Audit/ClockAudit/Timeline", "Audit/ClockAudit/Ordering"], ["TimelineTests", "AuditTests"]
+        ["Audit/ClockAudit/Timeline", "Audit/ClockAudit/Ordering"], ["AuditTests"]
     ),
 }
 REPLACEMENTS = {
