@@ -49,7 +49,7 @@ simulate() {
 }
 
 upgrade() {
-  SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/checks/upgrade_test.sh "$(basename data/released/*.txt .txt)"
+  SYNCPAY_NEW_BIN=$SYNCPAY_BIN tools/checks/upgrade_test.sh "$(basename data/tests/released/*.txt .txt)"
 }
 
 run_group() {

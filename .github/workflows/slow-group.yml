@@ -21,7 +21,7 @@ jobs:
         uses: actions/cache@v5
         with:
           path: .build/upgrade
-          key: releases-swift-6.3-${{ hashFiles('data/released/*.txt', 'tools/checks/upgrade_test.sh') }}
+          key: releases-swift-6.3-${{ hashFiles('data/tests/released/*.txt', 'tools/checks/upgrade_test.sh') }}
       - run: git config --global --add safe.directory "$PWD" && tools/test_slow.sh "$GROUP"
         env: {GROUP: "${{ inputs.group }}"}
       - if: failure()

@@ -57,7 +57,7 @@ def test_a_receipt_is_verified_and_no_changed_one_is(start):
         with pytest.raises(s.Unproven):
             s.verify_receipt(changed, policy)
     unsigned = text[: text.rindex("\n\n")] + "\n\n" + text.splitlines()[-1]
-    other = (ROOT / "data/cluster/node1/evidence/policy").read_text()
+    other = (ROOT / "data/tests/cluster/node1/evidence/policy").read_text()
     for pair in (unsigned, policy), (text, other), (text, ""):
         with pytest.raises(s.Unproven):
             s.verify_receipt(*pair)

@@ -83,7 +83,7 @@ def test_relays_stop_at_another_history_and_say_how_to_go_on(restores, start, re
 
 
 def test_events_of_the_release_keep_their_ids(start, relay, tmp_path):
-    with tarfile.open(ROOT / "data/released/484cbf6a-operations.tar.gz") as archive:
+    with tarfile.open(ROOT / "data/tests/released/484cbf6a-operations.tar.gz") as archive:
         archive.extractall(tmp_path)
     (tmp_path / "n1").rename(tmp_path / "node0")
     cluster = start(1, "cluster.name=operations", directory=tmp_path)

@@ -1,4 +1,4 @@
-"""What any release stored opens, and what the last one offered stays: see data/released."""
+"""What any release stored opens, and what the last one offered stays: see data/tests/released."""
 
 import datetime
 import importlib
@@ -17,7 +17,7 @@ from conftest import BIN, ROOT, run
 from gone_names import unmentioned
 from stores import Bucket
 
-RELEASED = ROOT / "data/released"
+RELEASED = ROOT / "data/tests/released"
 
 
 def signature(name, function):
@@ -274,7 +274,7 @@ def test_the_bucket_of_a_release_verifies_and_restores(commit, store, tmp_path):
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
 def test_an_upgrade_says_when_it_cannot_keep_the_group():
     with tempfile.TemporaryDirectory() as directory:
-        run("tar", "-C", directory, "-xf", ROOT / "data/released/c65e216.tar.gz")
+        run("tar", "-C", directory, "-xf", ROOT / "data/tests/released/c65e216.tar.gz")
         program = shutil.copy(f"{BIN}/syncpay", directory)
         run("chown", "-R", "65534:65533", directory)
         owner = {"user": 65534, "group": 65534, "extra_groups": []}

@@ -37,7 +37,7 @@ def test_every_report_satisfies_its_schema(start, tmp_path):
     (tmp_path / "proof").write_text(cluster.ask(f"/v1/consistency?from={old.split()[1]}").text)
     (tmp_path / "policy").write_text(cluster.ask("/v1/trust-policy").text)
     cluster.back_up()
-    log, nodes = [cluster.directory / "backup"], sorted(ROOT.glob("data/cluster/node*"))
+    log, nodes = [cluster.directory / "backup"], sorted(ROOT.glob("data/tests/cluster/node*"))
     period = "--account=ann --from=2019-01-01 --to=2100-01-01"
     registry = Registry().with_resources((f"{name}.json", closed(name)) for name in PATHS)
     validated, errors = {"common"}, set()

@@ -96,7 +96,7 @@ def test_axe_finds_nothing_and_nothing_overflows(shop, page, colour, width):
 
 
 def test_a_month_of_a_wallet_is_the_picture_of_the_readme(page):
-    """SYNCPAY_WRITE_DOCS=1 writes data/console.png."""
+    """SYNCPAY_WRITE_DOCS=1 writes data/figures/console.png."""
     wallet = "customers/8f14e45f/wallet"
     days = [(2, "Top-up", "200.00"), (3, "Coffee beans", "18.40"), (6, "Desk lamp", "49.90")]
     days += [(10, "Notebook", "12.50"), (13, "Headphones", "79.00"), (16, "Top-up", "150.00")]
@@ -124,4 +124,4 @@ def test_a_month_of_a_wallet_is_the_picture_of_the_readme(page):
         if "SYNCPAY_WRITE_DOCS" in os.environ:
             page.locator("#sandbox").evaluate("banner => banner.remove()")
             page.set_viewport_size({"width": 1280, "height": 990})
-            page.screenshot(path=ROOT / "data/console.png")
+            page.screenshot(path=ROOT / "data/figures/console.png")

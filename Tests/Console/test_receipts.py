@@ -116,8 +116,8 @@ def test_offline_a_receipt_shows_its_outcome_and_cannot_hide_a_rejection(start, 
     for forged in bare, bare + plain.splitlines()[-1], bare + void.splitlines()[-1]:
         assert offline(page, receipt=forged, policy=policy).startswith("✕ Not proven")
     old = {
-        "receipt": (ROOT / "data/cluster/receipt.txt").read_text(),
-        "policy": (ROOT / "data/cluster/node1/evidence/policy").read_text(),
+        "receipt": (ROOT / "data/tests/cluster/receipt.txt").read_text(),
+        "policy": (ROOT / "data/tests/cluster/node1/evidence/policy").read_text(),
     }
     assert "does not prove that it was applied" in offline(page, **old)
 

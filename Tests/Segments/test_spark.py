@@ -60,7 +60,7 @@ def same_ledger(ours, single):
 
 def test_verdict_and_balances_are_those_of_the_single_command(job, made):
     node, backup, _ = made
-    foreign = f"--policy={ROOT}/data/cluster/node1/evidence/policy"
+    foreign = f"--policy={ROOT}/data/tests/cluster/node1/evidence/policy"
     for options in [f"--policy={backup}/trust-policy"], ["--require-signatures"], [foreign]:
         ours, single = (
             job("verify", backup, *options),

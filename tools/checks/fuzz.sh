@@ -3,7 +3,7 @@
 #
 # TARGET is segment, records, peer-frame, http-body, evidence, format-1, payment-file, results,
 # claims, zone-file, statement, bucket, or all. Each target runs for SECONDS (default 600).
-# Inputs that reach new code are added to data/fuzz/TARGET, which the tests replay. A violated
+# Inputs that reach new code are added to data/tests/fuzz/TARGET, which the tests replay. A violated
 # property, a hang or excessive memory use gives exit status 1; the input is then in
 # .build/fuzz/found/TARGET.
 set -euo pipefail
@@ -56,7 +56,7 @@ length_max() {
 
 # fuzz TARGET: runs the fuzzer, then adds inputs that reach new code to the corpus.
 fuzz() {
-  local target=$1 work=$root/.build/fuzz corpus=$root/data/fuzz/$1 status=0
+  local target=$1 work=$root/.build/fuzz corpus=$root/data/tests/fuzz/$1 status=0
   local found=$work/found/$target run=$work/corpus/$target seeds=$work/seeds/$target
   mkdir -p "$corpus" "$found" "$run" "$seeds"
   export SYNCPAY_FUZZ_TARGET=$target SYNCPAY_FUZZ_SEEDS=$seeds
@@ -75,7 +75,7 @@ fuzz() {
   # Keep the corpus small, because the tests read all of it.
   "$work/fuzzer" -set_cover_merge=1 -use_counters=0 "${limits[@]}" -max_len=4096 "$corpus" \
     "$seeds" "$run" 2>"$work/$target-merge.log"
-  say "$target: $(find "$corpus" -type f | wc -l) inputs in data/fuzz/$target."
+  say "$target: $(find "$corpus" -type f | wc -l) inputs in data/tests/fuzz/$target."
 }
 
 write_package

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints those of its arguments that the page Upgrading does not mention.
 
-Each argument is a line of a list in data/released: a name of the last release that is gone.
+Each argument is a line of a list in data/tests/released: a name of the last release that is gone.
 """
 
 import re

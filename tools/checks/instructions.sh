@@ -3,7 +3,7 @@
 #
 # Unlike times, counts hardly change from run to run, so they show small changes of the code.
 # Needs valgrind, whose processor has AVX2 but no SHA instructions: steps that hash take
-# fewer instructions on most servers. Writes a table to FILE (default: data/instructions.txt).
+# fewer instructions on most servers. Writes a table to FILE (default: data/tests/instructions.txt).
 # SYNCPAY_BIN may name a directory with syncpay-bench; otherwise it is built.
 set -euo pipefail
 
@@ -19,7 +19,7 @@ if [ "${1:-}" = --toy ]; then
   batch=500
   options+=(--toy)
 fi
-file=${1:-data/instructions.txt}
+file=${1:-data/tests/instructions.txt}
 
 command -v valgrind >/dev/null || install_packages valgrind ||
   fail "valgrind is not installed"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# record_sample.sh: creates data/cluster again: the files of three nodes after a short run, used to
+# record_sample.sh: creates data/tests/cluster again: the files of three nodes after a short run, used to
 # test all reports. Also creates data/sample: the log of a shorter run, which Formats.md explains
 # byte by byte. Needs debug builds of all commands (swift build). Afterwards, correct the bytes in
 # Formats.md, update the transcripts and review their differences:
@@ -98,16 +98,16 @@ for node in 1 2 3; do kill "${pids[node]}"; done
 wait
 pids=()
 
-rm -rf data/cluster
-mkdir -p data/cluster
-cp "$work"/{old.checkpoint,receipt.txt,consistency.txt} data/cluster/
+rm -rf data/tests/cluster
+mkdir -p data/tests/cluster
+cp "$work"/{old.checkpoint,receipt.txt,consistency.txt} data/tests/cluster/
 for node in 1 2 3; do
-  mkdir "data/cluster/node$node"
+  mkdir "data/tests/cluster/node$node"
   # Do not copy keys or files that can be recreated.
   for part in hardstate log journal evidence; do
-    if [ -e "$work/node$node/$part" ]; then cp -r "$work/node$node/$part" "data/cluster/node$node/"; fi
+    if [ -e "$work/node$node/$part" ]; then cp -r "$work/node$node/$part" "data/tests/cluster/node$node/"; fi
   done
-  rm "data/cluster/node$node/evidence/key"
+  rm "data/tests/cluster/node$node/evidence/key"
 done
 
 # The sample: one payment alone, a change of leaders, then enough payments for several segments.
@@ -125,4 +125,4 @@ pids=()
 rm -rf data/sample
 mkdir -p data/sample
 cp -r "$work/node1/log" data/sample/
-du -sh data/cluster data/sample
+du -sh data/tests/cluster data/sample

@@ -30,7 +30,7 @@ def accuracy(lab: Lab) -> list[Table]:
         rounded = re.sub(r"\d+\.\d+", lambda number: figure(float(number[0])), found[1])
         limits.append([title, rounded, limit])
     options = ["--format", "json", *lab.size([], ["--clocks", "1", "--hours", "2"])]
-    plot = lab.output / "data" / "clock-cost.svg"
+    plot = lab.output / "data/figures" / "clock-cost.svg"
     lines = lab.once("cost", lambda: run(simulator, "clock-cost", "--plot", plot, *options))
     rows = [row for row in map(json.loads, lines.splitlines()) if row["samples"] == 64]
     networks = list(dict.fromkeys(row["network"] for row in rows))

@@ -65,7 +65,7 @@ class Lab:
         # A round must include several passes of the index, and for batches the end of a segment.
         self.rounds, self.seconds = (1, 0.2) if is_quick else (3, 10.0)
         self.journal = output / "figures.json"
-        (output / "data").mkdir(parents=True, exist_ok=True)
+        (output / "data/figures").mkdir(parents=True, exist_ok=True)
         kept = resumes and self.journal.exists()
         self.figures: dict[str, Any] = json.loads(self.journal.read_text()) if kept else {}
         self.section = ""

@@ -59,4 +59,6 @@ def draw(lab: Lab, name: str, panels: Sequence[Panel]) -> None:
         axes.set_axisbelow(True)
         if number == 0 and len(panel.series) > 1:
             sheet.legend(loc="outside lower center", ncols=len(panel.series), frameon=False)
-    sheet.savefig(lab.output / "data" / f"{name}.svg", metadata={"Date": None, "Creator": None})
+    sheet.savefig(
+        lab.output / "data/figures" / f"{name}.svg", metadata={"Date": None, "Creator": None}
+    )

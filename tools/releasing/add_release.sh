@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the commit that is checked out a release: writes its data, its names and its interfaces
-# to data/released/COMMIT*. Its names and interfaces replace those of the release before. Commit that.
+# to data/tests/released/COMMIT*. Its names and interfaces replace those of the release before. Commit that.
 set -euo pipefail
 
 # shellcheck source=tools/building/setup.sh
@@ -14,8 +14,8 @@ trap 'rm -rf "$scratch"' EXIT
 SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/test.sh --filter Released --filter StoredDataTests
 SYNCPAY_WRITE_RELEASE=$scratch/$commit tools/checks/test_applications.sh -k public_names
 cp data/openapi.json "$scratch/$commit-openapi.json"
-rm data/released/*{.txt,api,-openapi.json}
-cp "$scratch/$commit"* data/released
-say "Wrote data/released/$commit*. Follow 'Add a release' in HowToChange.md, and raise the"
+rm data/tests/released/*{.txt,api,-openapi.json}
+cp "$scratch/$commit"* data/tests/released
+say "Wrote data/tests/released/$commit*. Follow 'Add a release' in HowToChange.md, and raise the"
 say "version in Sources/Base/Bytes/Release.swift, in the packages of the clients, in the chart, and in"
 say "the guides' name of the image."

@@ -19,7 +19,7 @@ old=$(sed -n 's/^module //p' tools/go/go.mod)
 # Go finds a module by its folder in the repository, and wants the major version in its path.
 new=$repository/tools/go/v${version%%.*}
 
-git grep -lzF "$old" -- . ':!data/released' |
+git grep -lzF "$old" -- . ':!data/tests/released' |
   xargs -0 sed -i -E -e "s|${old//./\\.}([ @])v[0-9.]+|$old\\1v$version|g" -e "s|${old//./\\.}|$new|g"
 say "The module is now $new. Commit that, and give each release this tag too:"
 echo "tools/go/v$version"

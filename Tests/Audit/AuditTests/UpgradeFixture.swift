@@ -9,13 +9,13 @@ import Testing
 @testable import Backups
 @testable import ClockAudit
 
-/// Files that the release c65e216 wrote, from an archive in `data/format-1`.
+/// Files that the release c65e216 wrote, from an archive in `data/tests/format-1`.
 final class OldData {
   private let directory = TemporaryDirectory()
 
   init(_ name: String = "tails") throws {
     let archive = URL(fileURLWithPath: #filePath)
-      .appending(path: "../../../../data/format-1/\(name).tar.gz").standardized.path
+      .appending(path: "../../../../data/tests/format-1/\(name).tar.gz").standardized.path
     let tar = try Process.run(
       URL(fileURLWithPath: "/usr/bin/env"), arguments: ["tar", "xzof", archive, "-C", root])
     tar.waitUntilExit()

@@ -3,7 +3,7 @@ import SyncpayKit
 import Testing
 
 private func data(_ path: String) -> String {
-  repository.appending(path: "data/cluster/" + path).path
+  repository.appending(path: "data/tests/cluster/" + path).path
 }
 
 @Suite struct ExampleTests {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// A program that was written against the last release of a library still compiles. `data/released`
+/// A program that was written against the last release of a library still compiles. `data/tests/released`
 /// has its public declarations and conformances: `COMMIT.api` and `COMMIT.client-api`.
 @Suite struct ReleasedInterfaceTests {
   private struct SymbolGraph: Decodable {
@@ -51,7 +51,7 @@ import Testing
     // Both libraries export the declarations of `Receipts` as their own.
     let lines = try offered(by: module).union(offered(by: "Receipts"))
     let files = try FileManager.default.contentsOfDirectory(
-      at: repository.appending(path: "data/released"), includingPropertiesForKeys: nil
+      at: repository.appending(path: "data/tests/released"), includingPropertiesForKeys: nil
     ).filter { $0.pathExtension == ending }
     try #require(files.count == 1)
     let released = try String(contentsOf: files[0], encoding: .utf8).split(separator: "\n")

@@ -15,7 +15,7 @@ import Testing
   }()
 
   static func inputs(_ target: FuzzTarget) -> [[UInt8]] {
-    let folder = "\(root)/data/fuzz/\(target.rawValue)"
+    let folder = "\(root)/data/tests/fuzz/\(target.rawValue)"
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
     return names.sorted().map { name in
       FileManager.default.contents(atPath: "\(folder)/\(name)").map { [UInt8]($0) } ?? []

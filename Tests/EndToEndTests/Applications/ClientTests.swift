@@ -51,7 +51,7 @@ extension EndToEnd {
           #expect(try await client.receipt(sale.id, policy: policy).verified.signers.count >= 2)
           let other = try String(
             contentsOfFile: #filePath.components(separatedBy: "Tests/EndToEndTests")[0]
-              + "data/cluster/node1/evidence/policy", encoding: .utf8)
+              + "data/tests/cluster/node1/evidence/policy", encoding: .utf8)
           await #expect(throws: ClientError.self) {
             try await client.receipt(sale.id, policy: other)
           }

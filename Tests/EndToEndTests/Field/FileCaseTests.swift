@@ -1,9 +1,9 @@
 import Foundation
 import Testing
 
-/// A case of `data/files/expected.json`, whose key `about` describes the members.
+/// A case of `data/tests/files/expected.json`, whose key `about` describes the members.
 private struct FileCase {
-  static let directory = SecondReader.repository + "/data/files"
+  static let directory = SecondReader.repository + "/data/tests/files"
   private static let all =
     (try? JSON(String(contentsOfFile: directory + "/expected.json", encoding: .utf8)))?["cases"]
     ?? .null

@@ -1,7 +1,7 @@
 import Foundation
 
 /// The names that programs can rely on, one a line: commands, flags, settings, metrics, routes and
-/// JSON fields. `data/released/COMMIT.txt` has those of the last release.
+/// JSON fields. `data/tests/released/COMMIT.txt` has those of the last release.
 struct OfferedNames {
   private(set) var lines: Set<String> = []
 

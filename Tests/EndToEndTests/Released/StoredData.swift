@@ -5,7 +5,7 @@ import Testing
 /// `backup`, `receipt.txt`, `trusted.txt`, `kept.checkpoint`, and `expected.json` with what they
 /// must give.
 struct StoredData {
-  static let folder = URL(fileURLWithPath: #filePath).appending(path: "../../../../data")
+  static let folder = URL(fileURLWithPath: #filePath).appending(path: "../../../../data/tests")
     .standardized.path
   /// The commits of the releases.
   static let releases = [
@@ -16,7 +16,7 @@ struct StoredData {
   let cluster: Cluster
   let expected: JSON
 
-  /// The archives in a folder of `data/`, each with the folder's name.
+  /// The archives in a folder of `data/tests`, each with the folder's name.
   static func archives(in name: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(name)")) ?? [])
       .filter { $0.hasSuffix(".tar.gz") && !$0.hasSuffix("-operations.tar.gz") }.sorted().map {
