@@ -13,7 +13,7 @@ extension EndToEnd {
 
     @Test func `skew cannot rule out a violation if a journal is damaged`() throws {
       let copy = NSTemporaryDirectory() + "syncpay-status-\(UUID().uuidString)"
-      try FileManager.default.copyItem(atPath: sample + "/../cluster/node1", toPath: copy)
+      try FileManager.default.copyItem(atPath: sample + "/../tests/cluster/node1", toPath: copy)
       defer { try? FileManager.default.removeItem(atPath: copy) }
       #expect(try status(["skew", copy, "--fail-on", "violation"]) == 0)
       let journal = URL(filePath: copy + "/journal/00000000000000000001.lz4")

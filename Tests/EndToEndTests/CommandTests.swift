@@ -12,7 +12,7 @@ extension EndToEnd {
           ["pay", "--from", "cli-\(mark)", "--to", "shop-\(mark)", "--amount", "150.75"] + nodes
         let paid = try run("syncpay", pay + ["--format", "json"])
         try #require(paid.status == 0, "\(paid)")
-        try #require(paid.json["amount"].digits == "150.75", "\(paid)")
+        try #require(paid.json["amount"].string == "150.75", "\(paid)")
         let id = try #require(paid.json["transaction_id"].string)
         let again = try run("syncpay", pay + ["--id", id])
         try #require(again.status == 0, "\(again)")
@@ -24,9 +24,11 @@ extension EndToEnd {
         let negative = try run(
           "syncpay", ["pay", "--from", "a", "--to", "b", "--amount", "-1"] + nodes)
         #expect(negative.errors.contains("must be positive"), "\(negative)")
-        let usage = try run(
-          "syncpay", ["pay", "--from", "a", "--to", "b", "--amount", "x"] + nodes)
-        try #require(usage.status == 64, "\(usage)")
+        for amount in ["x", "12.5x"] {
+          let usage = try run(
+            "syncpay", ["pay", "--from", "a", "--to", "b", "--amount", amount] + nodes)
+          try #require(usage.status == 64, "\(usage)")
+        }
         let balance = try run("syncpay", ["balance", "shop-\(mark)", "--format", "json"] + nodes)
         try #require(balance.status == 0, "\(balance)")
         try #require(balance.json["balance"].string == "150.75", "\(balance)")

@@ -35,7 +35,7 @@ import Testing
   @Test func `the client links neither the ledger nor a C library that must be installed`() {
     let own = manifest.reached(from: "SyncpayClient").filter { manifest.dependencies[$0] != nil }
     #expect(
-      own.filter { !["CHost", "CCacheLine", "CSHA256", "CSipHash"].contains($0) } == [
+      Set(own).subtracting(["CHost", "CCacheLine", "CSHA256", "CSipHash"]) == [
         "Bytes", "HybridTime", "PlainText", "Evidence", "LedgerRecords", "Receipts",
         "SyncpayClient",
       ])

@@ -58,7 +58,7 @@ final class OldData {
     for (segment, place) in zip(try segments("\(name)/log"), ["archive/expired", "archive"]) {
       let file = "\(place)/\(segment.suffix(24))"
       try files.rename(segment, to: path(file))
-      try files.link(segment, to: place == "archive" ? "../../../\(file)" : path(file))
+      try files.link(segment, to: place == "archive" ? "../../\(file)" : path(file))
     }
   }
 

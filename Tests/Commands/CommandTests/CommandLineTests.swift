@@ -23,7 +23,6 @@ import Testing
   }
 
   @Test(arguments: [
-    ["pay", "--from", "a", "--to", "b", "--amount", "12.5x"],
     ["pay", "--from", "a", "--to", "b", "--amount", "NaN"],
     ["pay", "--from", "a", "--to", "b"],
     ["status", "--node", "ftp://x"], ["status", "--node", ""], ["status", "--timeout", "0"],

@@ -10,7 +10,8 @@ import Testing
   private let names: [String]
 
   init() throws {
-    let sample = URL(filePath: #filePath).appending(path: "../../../data/tests/cluster/node1/log")
+    let sample = URL(filePath: #filePath)
+      .appending(path: "../../../../data/tests/cluster/node1/log")
     try files.createDirectory(root + "/archive/expired")
     try FileManager.default.copyItem(atPath: sample.standardized.path, toPath: root + "/log")
     names = try files.list(root + "/log")

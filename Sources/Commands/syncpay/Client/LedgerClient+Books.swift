@@ -29,7 +29,7 @@ extension LedgerClient {
       })
   }
 
-  /// Returns an operation, or nil if the ledger has none with this id or the client may not read it.
+  /// Returns an operation, or nil if none has this id or the client may not read it.
   func readableOperation(_ id: String) async throws(ClientError) -> LedgerEvent? {
     try await get("/v1/operations/" + id.queryEncoded, unless: [400, 403, 404])
   }

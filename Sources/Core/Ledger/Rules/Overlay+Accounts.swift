@@ -93,7 +93,7 @@ extension Overlay {
     }
     // The receiving node has put its zone into the record, so that all nodes compute the same days.
     guard closing.zone.name == ledger.cluster.zoneName else { throw Rejection(.zoneDiffers) }
-    // The earliest possible time counts, because a payment of today must never land in a closed day.
+    // The earliest possible time counts, so that no payment of today lands in a closed day.
     guard let now = ledger.batchTime.proven, closing.zone.day(at: now.earliest) > closing.through
     else {
       throw Rejection(.periodNotOver)
