@@ -129,10 +129,12 @@ def free_address():
 
 
 def swift_program(source, directory):
-    """Compiles as another package, and links with what the build of `syncpay` has made."""
+    """Compiles as another package, and links with the objects of `syncpay` and `SyncpayKit`."""
     (directory / "main.swift").write_text(source)
     listed = shlex.split(Path(f"{BIN}/syncpay.product/Objects.LinkFileList").read_text())
     objects = [path for path in listed if "/syncpay.build/" not in path]
+    kit = ROOT.glob("Sources/Client/SyncpayKit/*.swift")
+    objects += [f"{BIN}/SyncpayKit.build/{path.name}.o" for path in kit]
     (directory / "objects").write_text("\n".join(map(shlex.quote, objects)))
     built = sorted({path.removeprefix(BIN + "/").split("/")[0] for path in objects})
     maps = [f"{BIN}/{name}/module.modulemap" for name in built]

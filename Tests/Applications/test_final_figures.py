@@ -112,7 +112,7 @@ def test_a_new_zone_ends_the_cursors_of_movements_from_before_it(start):
 
 @pytest.mark.parametrize(
     ("moment", "words"),
-    [("/v1/periods/close", "period_changed"), ("/v1/trial-balance", "changed meanwhile")],
+    [("/v1/operations", "period_changed"), ("/v1/trial-balance", "changed meanwhile")],
 )
 def test_a_closing_locks_the_figures_shown_or_says_so(start, moment, words):
     cluster = start(1)

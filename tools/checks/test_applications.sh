@@ -11,6 +11,7 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 require applications languages wheels store segments
 use_programs quick syncpayd syncpay syncpay-audit syncpayd-wrong-clock
+[ -n "${SYNCPAY_BIN:-}" ] || building=SyncpayKit build_kind quick --target SyncpayKit
 environment=$PWD/.build/applications
 # Most tests wait for nodes, so the whole suite runs several files at a time.
 [ $# -gt 0 ] || set -- --numprocesses "${SYNCPAY_TEST_JOBS:-3}" --dist loadfile

@@ -2,9 +2,9 @@ import NodeAPI
 
 /// Writes the types of the responses that only the commands read.
 enum SwiftResponses {
-  /// Each type's name, its schema or the path to it, and the fields that a command uses. A `?`
+  /// Each type's name, its schema or the paths to it, and the fields that a command uses. A `?`
   /// makes a field optional although the schema requires it.
-  private static let types: [(name: String, path: String, fields: String)] = [
+  private static let types: [(name: String, paths: String, fields: String)] = [
     ("Problem", "Problem", "error code currencies nearest"),
     ("Done", "Done", "index feature_level"),
     ("Leader", "Leader", "leader leader_id term"),
@@ -22,7 +22,7 @@ enum SwiftResponses {
         + " movement_count feature_level payments_refused time_offset clock peer_health members"
         + " policy stamps_refused"
     ),
-    ("Refusal", "Refusal", "code reason"),
+    ("Refusal", "Status.payments_refused Health.payments_refused", "code reason"),
     ("Peer", "Status.peer_health", "status healthy"),
     ("RefusedStamps", "Status.stamps_refused", "node count ahead_max"),
     (
@@ -61,7 +61,8 @@ enum SwiftResponses {
     "// \(Bindings.notice)\n// swift-format-ignore-file\n" + types.map(declaration).joined()
   }
 
-  private static func declaration(_ name: String, _ path: String, _ wanted: String) -> String {
+  private static func declaration(_ name: String, _ paths: String, _ wanted: String) -> String {
+    let path = String(paths.prefix { $0 != " " })
     let all: [APISchema.Field] = path.split(separator: ".").dropFirst()
       .reduce(ResponseField.schema(String(path.prefix { $0 != "." }))) { parent, name in
         element(of: field(String(name), among: parent.fields).schema)
@@ -118,7 +119,8 @@ enum SwiftResponses {
     case .named("Operation"): return "LedgerEvent"
     case .named(let name): return swiftType(of: ResponseField.schema(name), at: name)
     case .object:
-      return types.first { $0.path == path }.map { $0.name + "Response" } ?? "JSONDocument"
+      let type = types.first { $0.paths.split(separator: " ").contains(path[...]) }
+      return type.map { $0.name + "Response" } ?? "JSONDocument"
     }
   }
 }

@@ -33,8 +33,8 @@ import Testing
   @Test func `an element of a batch response keeps all its fields`() throws {
     let text = #"""
       [ {"entries":[{"code":"x","duplicate":false}],"transaction_id":"a\"b","code":"applied",
-         "duplicate":true},
-        {"code":"same_account","http_status":400}, {"transaction_id":"c","code":"new_reason"} ]
+         "duplicate":true,"status":"applied"}, {"code":"same_account","http_status":400},
+        {"transaction_id":"c","status":"rejected","code":"new_reason"} ]
       """#
     let items = try #require(try BatchItem.all(in: Array(text.utf8)))
     #expect(items.map(\.id) == [#"a"b"#, nil, "c"])
@@ -44,7 +44,11 @@ import Testing
     #expect(try items.map(\.document) == JSONDocument(parsing: text).elements)
   }
 
-  @Test(arguments: ["{}", "[1]", #"[{"transaction_id":"a"}]"#, #"[{"code":"applied"}"#, "[] []"])
+  @Test(arguments: [
+    "{}", "[1]", #"[{"transaction_id":"a"}]"#, #"[{"code":"applied"}"#, "[] []",
+    #"[{"code":"applied"}]"#, #"[{"code":"applied","status":"rejected"}]"#,
+    #"[{"code":"applied","status":"pending"}]"#, #"[{"code":"frozen","status":"applied"}]"#,
+  ])
   func `anything else is no batch response`(text: String) {
     #expect((try? BatchItem.all(in: Array(text.utf8))) == nil)
   }

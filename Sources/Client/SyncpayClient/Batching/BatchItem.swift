@@ -17,7 +17,8 @@ package struct BatchItem: Sendable {
   /// All fields.
   package var document: JSONDocument { (try? JSONDocument(parsing: Array(text))) ?? .null }
 
-  /// Returns the elements of a response, or nil unless each is an object with a code.
+  /// Returns the elements of a response, or nil unless each is a refusal, or an outcome whose
+  /// status agrees with its code.
   package static func all(in body: [UInt8]) throws(JSONError) -> [BatchItem]? {
     let bytes: RawSpan = body.span.bytes
     var scanner = JSONScanner(bytes, limits: JSONDocument.limits)
@@ -27,18 +28,24 @@ package struct BatchItem: Sendable {
       let start: Int = scanner.offset
       guard try scanner.value(in: bytes) == .object else { return nil }
       var item = BatchItem()
+      var statedStatus: String?
       while let key = try scanner.member(in: bytes) {
         switch try scanner.value(in: bytes) {
         case .string(let text) where key.equals("transaction_id", in: bytes):
           item.id = text.text(in: bytes)
         case .string(let text) where key.equals("code", in: bytes): item.code = text.text(in: bytes)
+        case .string(let text) where key.equals("status", in: bytes):
+          statedStatus = text.text(in: bytes)
         case .boolean(let flag) where key.equals("duplicate", in: bytes): item.isDuplicate = flag
         case .number(let number) where key.equals("http_status", in: bytes):
           item.errorStatus = Int(String(decoding: number.text(in: bytes), as: UTF8.self)) ?? 500
         case let other: try scanner.skipRest(of: other, in: bytes)
         }
       }
-      guard !item.code.isEmpty else { return nil }
+      let status: String = item.isApplied ? "applied" : "rejected"
+      guard !item.code.isEmpty, item.errorStatus != nil || statedStatus == status else {
+        return nil
+      }
       item.text = body[start..<scanner.offset]
       all.append(item)
     }

@@ -116,6 +116,7 @@ struct AccountsShow: OperatorCommand {
         ("currency", name.currency), ("at", at), ("on", on),
         ("at_sequence", atSequence.map { String($0) }),
       ])
+    if at == nil, on == nil, atSequence == nil { _ = try LedgerAccount(reading: body) }
     await reading.noteBackdated(of: name, before: at)
     guard reading.nodes.format == .table else { return Terminal.data(body.description) }
     let members = (body.members ?? []).filter { $0.name != "entries" }

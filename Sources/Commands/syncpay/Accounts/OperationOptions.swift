@@ -42,9 +42,9 @@ extension NodeOptions {
     guard format == .table else { return Terminal.data(answer.description) }
     func text(_ name: String) -> String { answer[name]?.text ?? "" }
     let sequence = answer["event"]?["sequence"]?.text
+    let outcome: String = text("code") == "applied" ? "applied" : "rejected"
     let status =
-      sequence.map { "\(text("status")), sequence \($0)" }
-      ?? "would be \(text("status")); nothing was changed"
+      sequence.map { "\(outcome), sequence \($0)" } ?? "would be \(outcome); nothing was changed"
     Terminal.line(
       ("\(text("transaction_id"))  \(text("type"))  \(status)"
         + (answer["duplicate"]?.bool == true ? "; it was recorded before" : "")).printable)

@@ -50,7 +50,10 @@ extension LedgerClient {
     var rows: [TrialBalance.Row] = []
     var last: JSONDocument = .null
     try await forEachPage(of: "rows", at: "/v1/trial-balance", filters, pageSize: 10_000) {
-      rows += $0 as [TrialBalance.Row]
+      rows += try ($0 as [WithJSON<TrialBalance.Row>]).map {
+        _ = try $0.json.field("name") as String
+        return $0.value
+      }
       last = $1
       return true
     }

@@ -41,7 +41,7 @@ struct StatementCommand: OperatorCommand, FormattedCommand {
     let key = AccountKey(name: Array(options.name.utf8), currency: currency)
     func entry(_ row: JSONDocument?) throws -> BookEntry {
       let read = BookEntry(of: key) { row?[$0]?.bool.map(String.init) ?? row?[$0]?.text }
-      guard let read else { throw unreadable }
+      guard let read, days == nil || row?["date"]?.text != nil else { throw unreadable }
       return read
     }
     let format = form ?? (reading.nodes.format == .json ? .json : .table)

@@ -37,8 +37,10 @@ extension NodeOptions {
       show(operation: item.document)
     case .success(let item):
       if format == .json { Terminal.line(item.document.description) }
+      let leg: Int? = body["type"] == "group" ? item.document["member"]?.integer : nil
+      let place: String = leg.map { " at leg \($0) (counted from 0)" } ?? ""
       throw CommandFailure(
-        .refused, "\(subject) rejected: \(item.reason)" + (await hint(on: item, of: body)))
+        .refused, "\(subject) rejected\(place): \(item.reason)" + (await hint(on: item, of: body)))
     case .failure(.refused(let status, let code, let message)):
       let whole: JSONDocument = ["error": .string(message), "code": .string(code)]
       if format == .json { Terminal.line((delivery.item?.document ?? whole).description) }

@@ -33,10 +33,15 @@ struct ExportRow {
   private var seconds = "", sequence = "", node = "", type = "payment"
   private var valueDate = ""
   private var isMember = false
+  private var isApplied = false
   private(set) var isForced: Bool = false
 
-  var movesMoney: Bool {
-    amount.utf8.contains { $0 > 48 } && ["payment", "capture", "refund"].contains(type)
+  private var isMovement: Bool { type == "payment" || type == "capture" || type == "refund" }
+  var movesMoney: Bool { isMovement && amount.utf8.contains { $0 > 48 } }
+
+  /// Whether the row has all fields of a movement, or is of a type that makes none.
+  private var isComplete: Bool {
+    !isMovement || !(sender.isEmpty || receiver.isEmpty || amount.isEmpty || currency.isEmpty)
   }
 
   private init() {}
@@ -117,13 +122,17 @@ struct ExportRow {
 
 extension ExportRow {
   /// Returns the steps of an event of the feed with `entries=false`, or none if it was rejected.
-  static func all(ofEvent text: ArraySlice<UInt8>) throws(JSONError) -> [ExportRow] {
+  static func all(ofEvent text: ArraySlice<UInt8>) throws -> [ExportRow] {
     let bytes = text.span.bytes
     var scanner = JSONScanner(bytes)
     var event = ExportRow()
     var steps = [ExportRow]?.none
     _ = try scanner.value(in: bytes)
     guard try event.read(&scanner, bytes, steps: &steps) else { return [] }
+    let rows: [ExportRow] = steps ?? [event]
+    guard event.isApplied, !event.id.isEmpty, rows.allSatisfy(\.isComplete) else {
+      throw CommandFailure(.refused, "the node's event \(event.sequence) lacks a field.")
+    }
     return steps?.enumerated().map { place, step in
       var row = step
       row.id = event.id
@@ -147,7 +156,9 @@ extension ExportRow {
       }
       switch key.range.count {
       case 4 where key.equals("type", in: bytes): type = text()
-      case 4 where key.equals("code", in: bytes): guard text() == "applied" else { return false }
+      case 4 where key.equals("code", in: bytes):
+        isApplied = text() == "applied"
+        guard isApplied else { return false }
       case 5 where key.equals("force", in: bytes): isForced = value == .boolean(true)
       case 5 where key.equals("event", in: bytes) && value == .object:
         try readPlace(&scanner, bytes)
@@ -162,6 +173,7 @@ extension ExportRow {
       case 6 where key.equals("sender", in: bytes): sender = text()
       case 6 where key.equals("amount", in: bytes): amount = text()
       case 6 where key.equals("member", in: bytes): isMember = true
+      case 6 where key.equals("hidden", in: bytes): type = "hidden"
       case 8 where key.equals("receiver", in: bytes): receiver = text()
       case 8 where key.equals("currency", in: bytes): currency = text()
       case 9 where key.equals("reference", in: bytes): reference = text()

@@ -44,7 +44,8 @@ extension FileOutcome {
       self = .rejected(reason: (item.isDuplicate ? Self.usedUp : "") + (explained ?? item).reason)
     case .failure(.inDoubt(_, let cause)): self = .undecided(reason: cause, mayBeMade: true)
     case .failure(.unavailable(let cause)): self = .undecided(reason: cause, mayBeMade: false)
-    case .failure(let error) where hasFailed && delivery.item == nil:
+    case .failure(let error)
+    where hasFailed && [nil, "role_missing"].contains(delivery.item?.code):
       self = .undecided(reason: error.description, mayBeMade: false)
     case .failure(let error):
       // Permissions are checked before the id is looked up.
@@ -62,8 +63,14 @@ extension LedgerClient {
     -> ([FileOutcome], refusal: CommandFailure?)
   {
     let open: [OperationLine] = payments.compactMap { $0.outcome == nil ? $0.operation : nil }
-    let (deliveries, failure) = await deliver(
+    var (deliveries, failure) = await deliver(
       open, BatchOptions(hasEntries: false), startingAt: first)
+    // A key that lacks the role would get the same refusal for the rest of the file.
+    if open.count > 1, deliveries.allSatisfy({ $0.item?.code == "role_missing" }),
+      case .failure(let error) = deliveries[0].result
+    {
+      failure = error
+    }
     // A brief response has only the code of a rejection, and a dry run of its id has the reason.
     let rejected: [Int] = open.indices.filter { deliveries[$0].item?.isRejected == true }
     let trials: [BatchItem?]? = try? await trials(of: rejected.map { open[$0] }, isBrief: false)
@@ -77,7 +84,13 @@ extension LedgerClient {
         deliveries[place], explained: explained[place] ?? nil, hasFailed: failure != nil)
     }
     guard let failure, case .refused = failure else { return (outcomes, nil) }
-    return (outcomes, CommandFailure(failure))
+    let refusal = CommandFailure(failure)
+    let isInDoubt: Bool = outcomes.contains {
+      if case .undecided(_, true) = $0 { true } else { false }
+    }
+    guard isInDoubt else { return (outcomes, refusal) }
+    let doubt: String = "an earlier request may have been applied, and its retry failed: "
+    return (outcomes, CommandFailure(.unreachable, doubt + refusal.message))
   }
 }
 

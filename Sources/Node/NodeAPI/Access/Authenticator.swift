@@ -275,8 +275,11 @@ extension HTTPProblem {
 
   fileprivate static func roleMissing(_ principal: String, _ endpoint: Endpoint) -> HTTPProblem {
     let roles = endpoint.sufficientRoles.map(\.name).joined(separator: " or ")
+    let choice: String =
+      endpoint.takesMany && endpoint.sufficientRoles.count > 1
+      ? ", whichever the type of the operation requires" : ""
     return HTTPProblem(
-      403, "role_missing", "\(principal) may not do this: it needs the role \(roles)")
+      403, "role_missing", "\(principal) may not do this: it needs the role \(roles)\(choice)")
   }
 }
 

@@ -5,7 +5,7 @@ extension APISchema {
   static var nodes: [(String, APISchema)] {
     let alive = object(
       "", ["node_id": nodeName, "status": word("", ["ok", "healthy", "degraded"])])
-    let refusal: APISchema = named("Refusal").orNull
+    let refusal = object("Why payments are refused", ["code": string(), "reason": string()]).orNull
     let paymentCount = integer("Applied payments outside groups")
     let movementCount = integer("Applied payments, captures and refunds, also in groups")
     let health = alive.adding(
@@ -53,7 +53,6 @@ extension APISchema {
     let segment = object("", ["name": string(), "bytes": integer(), "sealed": boolean()])
     return [
       ("Alive", alive), ("Health", health), ("Status", status), ("Metrics", metrics),
-      ("Refusal", object("Why payments are refused", ["code": string(), "reason": string()])),
       ("Segments", object("", ["segments": array(segment)])),
     ]
   }

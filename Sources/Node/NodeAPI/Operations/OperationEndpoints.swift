@@ -12,7 +12,7 @@ extension Endpoint {
   /// Endpoints that make operations, and the one that looks them up.
   static let operations = [
     Endpoint(
-      "POST", "/v1/operations", for: [.pay, .accounts, .capture, .open, .annotate],
+      "POST", "/v1/operations", for: [.pay, .accounts, .capture, .open, .annotate, .policy],
       "applies up to 8,192 operations of any type",
       parameters: [dryRun, "entries"], contents: [.json, .jsonLines], operateList,
       shortcut: shortList),

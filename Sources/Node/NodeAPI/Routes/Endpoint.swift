@@ -59,8 +59,9 @@ package final class Endpoint: Sendable {
     hasBody = method != "GET"
     takesTurn =
       method == "GET" && !["/v1/events", "/ping", "/livez", "/readyz", "/health"].contains(path)
+    // In a batch request, that is checked for each operation.
     changesCluster =
-      method != "GET" && !path.hasPrefix(Self.sandboxPrefix)
+      method != "GET" && !path.hasPrefix(Self.sandboxPrefix) && !contents.contains(.jsonLines)
       && !Set(roles + others).isDisjoint(with: [.operate, .member, .policy, .access])
   }
 
