@@ -11,7 +11,7 @@ package enum DerivedFileProblem: Error, Hashable, Sendable {
 }
 
 /// Files that a ledger derives from the log, each for a range of events: its old transaction ids,
-/// or its segment results. Any thread may call.
+/// its segment results, or the runs of its search index. Any thread may call.
 package protocol DerivedFileStorage: AnyObject, Sendable {
   /// The ranges of the complete files. Waits for the end of all work that was started.
   func ranges() -> [ClosedRange<EventSequence>]

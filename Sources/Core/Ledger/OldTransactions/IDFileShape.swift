@@ -8,10 +8,9 @@ import Bytes
 /// bucket n are in page n. What does not fit there follows in the next pages.
 struct IDFileShape: Hashable, Sendable {
   static let prefixBitCount: UInt64 = 40
-  static let pageByteCount = 4096
-  /// Where a page has its number of entries (u16) and its check (u64).
+  static let pageByteCount = CheckedPages.pageByteCount
+  /// Where a page has its number of entries (u16), before its check.
   static let pageCountOffset = 4086
-  static let pageCheckOffset = 4088
   static let outcomeBitCount: UInt64 = 8
   /// Most pages that an id can be after that of its bucket.
   static let overflowPageCountMax: UInt64 = 2
@@ -82,20 +81,6 @@ struct IDFileShape: Hashable, Sendable {
     guard bucket < bucketCount else { return 1 << Self.prefixBitCount }
     let scaled = UInt128(bucket) << UInt128(Self.prefixBitCount) + UInt128(bucketCount) - 1
     return UInt64(scaled / UInt128(bucketCount))
-  }
-
-  /// The check at the end of a page, over all bytes before it.
-  func check(_ page: UnsafeRawPointer, number: UInt64) -> UInt64 {
-    var state = HashMixer.fold(number ^ seed, HashMixer.multiplier1)
-    for offset in stride(from: 0, to: Self.pageCheckOffset - 8, by: 16) {
-      let first = page.load(fromByteOffset: offset, as: UInt64.self)
-      let second = page.load(fromByteOffset: offset + 8, as: UInt64.self)
-      state =
-        HashMixer.fold(
-          state ^ first ^ HashMixer.multiplier2, HashMixer.multiplier0 ^ second) &+ first
-    }
-    let last = page.load(fromByteOffset: Self.pageCheckOffset - 8, as: UInt64.self)
-    return HashMixer.fold(state ^ last, HashMixer.multiplier2)
   }
 }
 

@@ -76,9 +76,7 @@ struct IDFileWriter: ~Copyable {
 
   private mutating func finishPage() throws(DerivedFileProblem) {
     start.storeBytes(of: UInt16(used), toByteOffset: IDFileShape.pageCountOffset, as: UInt16.self)
-    start.storeBytes(
-      of: shape.check(start, number: page), toByteOffset: IDFileShape.pageCheckOffset,
-      as: UInt64.self)
+    CheckedPages.seal(start, number: page, seed: shape.seed)
     page += 1
     used = 0
     if page.isMultiple(of: UInt64(Self.bufferedPageCount)) { try flush(Self.bufferedPageCount) }

@@ -3,40 +3,19 @@ import Bytes
 /// Reads the pages of a file of transaction ids, `aheadCount` at a time.
 struct IDPages: ~Copyable {
   private let shape: IDFileShape
-  private let pageCount: UInt64
-  private let content: any DerivedFile
-  private let memory: UnsafeMutableRawBufferPointer
-  /// The pages in memory.
-  private var loaded: Range<UInt64> = 0..<0
+  private var pages: CheckedPages
 
   init(
     _ shape: IDFileShape, pageCount: UInt64, _ content: any DerivedFile, aheadCount: Int = 1
   ) {
     self.shape = shape
-    self.pageCount = pageCount
-    self.content = content
-    memory = .allocate(byteCount: aheadCount * IDFileShape.pageByteCount, alignment: 16)
+    pages = CheckedPages(content, seed: shape.seed, pageCount: pageCount, aheadCount: aheadCount)
   }
-
-  deinit { memory.deallocate() }
 
   /// A page whose check holds. Valid until the next call.
   mutating func page(_ number: UInt64) throws(DerivedFileProblem) -> IDPage {
-    guard number < pageCount else { throw .damaged }
-    let byteCount = IDFileShape.pageByteCount
-    if !loaded.contains(number) {
-      let count = min(UInt64(memory.count / byteCount), pageCount - number)
-      loaded = 0..<0
-      try content.read(
-        at: number * UInt64(byteCount),
-        into: UnsafeMutableRawBufferPointer(rebasing: memory[..<(Int(count) * byteCount)]))
-      loaded = number..<number + count
-    }
-    guard let start = memory.baseAddress else { throw .damaged }
-    let page = IDPage(start + Int(number - loaded.lowerBound) * byteCount, shape)
-    guard page.check == shape.check(page.start, number: number),
-      page.count <= shape.pageEntryCountMax
-    else { throw .damaged }
+    let page = IDPage(try pages.page(number), shape)
+    guard page.count <= shape.pageEntryCountMax else { throw .damaged }
     return page
   }
 }
@@ -57,10 +36,6 @@ struct IDPage {
     isFull = count == shape.pageEntryCountMax
     entryByteCount = shape.entryByteCount
     mask = 1 << UInt128(shape.entryByteCount * 8) - 1
-  }
-
-  fileprivate var check: UInt64 {
-    start.load(fromByteOffset: IDFileShape.pageCheckOffset, as: UInt64.self)
   }
 
   /// The entries with these low bits of a prefix. Those are at most 40, so one word has them.

@@ -52,12 +52,8 @@ struct OldTransactions: ~Copyable, Sendable {
   /// removed.
   private(set) var isDamaged = false
 
-  /// Most files before some are merged. A search reads a page of each at most.
-  static let fileCountMax = 10
   /// If the newest snapshot covers more files, these are merged; otherwise the later ones.
   private static let savedFileCountMax = 7
-  /// A usual merge needs twice its size on the disk, and this much more.
-  private static let spareByteCount: UInt64 = 1 << 30
 
   /// Opens the files that cover the events from the first one on, and removes all others. Returns
   /// false if some up to ``evictedThrough`` are missing and there is no `repair`: then the ledger
@@ -259,10 +255,10 @@ struct OldTransactions: ~Copyable, Sendable {
         fileCountToRest = 0
       case .failure(let problem):
         fail(problem, in: storage)
-        fileCountToRest = files.count + Self.fileCountMax / 2
+        fileCountToRest = files.count + MergePolicy.fileCountMax / 2
       }
     }
-    if merging == nil, !isDamaged, files.count > max(Self.fileCountMax, fileCountToRest),
+    if merging == nil, !isDamaged, files.count > max(MergePolicy.fileCountMax, fileCountToRest),
       repair?.isBusy != true
     {
       if let range = dueForMerging(in: storage) {
@@ -299,33 +295,15 @@ struct OldTransactions: ~Copyable, Sendable {
 
   /// The files to merge next; nil if the disk has no room. Precondition: there are too many.
   ///
-  /// These are the newest ones of a run: at least two, and so many that the file before them has
-  /// more ids than they have together. So each id is written again a few times only (3 times for a
-  /// hundred files, 5 times for a thousand).
-  ///
   /// Files that the newest snapshot covers are not merged with later ones. After a restart, all ids
   /// of such a file that are applied again would have to be searched for in it.
-  ///
-  /// If that would leave little room for the log, they are the two smallest neighbours instead.
   private func dueForMerging(in storage: any DerivedFileStorage) -> Range<Int>? {
     let saved = storage.savedThrough
     let start = files.firstIndex { $0.shape.events.upperBound > saved } ?? files.count
     let group = start > Self.savedFileCountMax ? 0..<start : start..<files.count
-    var first = group.upperBound - 2
-    var count = files[first].shape.count + files[first + 1].shape.count
-    while first > group.lowerBound, files[first - 1].shape.count <= count {
-      first -= 1
-      count += files[first].shape.count
-    }
-    let usual = first..<group.upperBound
-    guard let free = storage.freeByteCount, free < 2 * byteCount(usual) + Self.spareByteCount
-    else { return usual }
-    return group.dropLast().map { $0..<$0 + 2 }.filter { 2 * byteCount($0) <= free }
-      .min { byteCount($0) < byteCount($1) }
-  }
-
-  private func byteCount(_ range: Range<Int>) -> UInt64 {
-    files[range].reduce(0) { $0 + $1.byteCount }
+    return MergePolicy.filesToMerge(
+      in: group, sizes: files.map { ($0.shape.count, $0.byteCount) },
+      freeByteCount: storage.freeByteCount)
   }
 }
 
