@@ -92,6 +92,7 @@ let core: [Target] = [
     ]),
   library("Receipts", ["Bytes", "PlainText", "Evidence", "LedgerRecords"]),
   library("Trust", ["Bytes", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
+  library("TermIndex", ["Bytes", "LedgerRecords", "Ledger"]),
   library("DerivedFiles", ["Bytes", "SegmentLog", "LedgerRecords", "Ledger"]),
   library(
     "FormatOne", ["Bytes", "HybridTime", "Evidence", "SegmentLog", "LedgerRecords", "Ledger"]),
@@ -164,16 +165,16 @@ let node: [Target] = [
   library(
     "SQLiteIndex",
     [
-      "Bytes", "HybridTime", "SegmentLog", "LedgerRecords", "Ledger", "HostFiles", "SQLite",
-      "Books",
+      "Bytes", "HybridTime", "SegmentLog", "LedgerRecords", "Ledger", "TermIndex", "HostFiles",
+      "SQLite", "Books",
     ]),
   library(
     "NodeAPI",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "Certificates", "Books",
-      "Telemetry", "Console", "NodeRuntime", "SQLiteIndex", jwt, logging, nioCore, nioPosix,
-      lifecycle,
+      "Telemetry", "Console", "NodeRuntime", "DerivedFiles", "TermIndex", "SQLiteIndex", jwt,
+      logging, nioCore, nioPosix, lifecycle,
     ]),
   library(
     "NodeServer",
@@ -195,7 +196,8 @@ let node: [Target] = [
       "CHost", "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
       "LedgerRecords", "Ledger", "Replica", "Trust", "HostFiles", "SQLite", "Certificates", "Books",
       "Audit", "Telemetry", "NodeRuntime", "SQLiteIndex", "NodeAPI", "NodeServer", "SyncpayClient",
-      "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle, logging,
+      "DerivedFiles", "TermIndex", "CommandKit", nioCore, nioPosix, x509, crypto, lifecycle,
+      logging,
     ]),
 ]
 
@@ -287,8 +289,9 @@ let development: [Target] = [
     "Fuzzing",
     [
       "Bytes", "HybridTime", "PlainText", "Evidence", "SegmentLog", "Raft", "ClockSync",
-      "LedgerRecords", "Ledger", "Replica", "Trust", "FormatOne", "Books", "PaymentFiles",
-      "Reconciliation", "NodeAPI", "NodeServer", "SyncpayClient", "Buckets", "Backups",
+      "LedgerRecords", "Ledger", "Replica", "Trust", "TermIndex", "FormatOne", "Books",
+      "PaymentFiles", "Reconciliation", "NodeAPI", "NodeServer", "SyncpayClient", "Buckets",
+      "Backups",
     ]),
   library("Bindings", ["LedgerRecords", "NodeAPI"]),
   command("syncpayd-wrong-clock", ["NodeServer", "NodeCommand", arguments]),

@@ -56,7 +56,7 @@ def test_flipped_bits_in_any_file_of_a_running_node(start):
         for _ in range(2):
             books.pay()
             books.check()
-        path = rng.choice(sorted(books.folder.iterdir()))
+        path = rng.choice(sorted(one for one in books.folder.iterdir() if one.is_file()))
         hit.add(path.name)
         with open(path, "r+b") as file:
             data = file.read()
@@ -76,7 +76,7 @@ def test_flipped_bits_in_any_file_of_a_running_node(start):
 def test_a_page_that_has_its_earlier_content_is_noticed(start):
     books = Books(start(1))
     path = books.folder / "books.sqlite"
-    for page in 1, 2, 4:
+    for page in 1, 2, 3:
         copies = []
         for _ in range(2):
             books.pay()
@@ -89,6 +89,65 @@ def test_a_page_that_has_its_earlier_content_is_noticed(start):
             books.cluster.restart()
         assert copies[0] != copies[1]
         books.check()
+
+
+def test_runs_and_sums_recover_from_their_own_positions(start):
+    books, rng = Books(start(1)), random.Random(149)
+
+    def runs():
+        return sorted((books.folder / "terms").glob("*.terms"))
+
+    def search():
+        found = read(books.cluster.http(), "/v1/operations", reference="r", limit=1000)
+        assert [one["receiver"] for one in found["operations"]][::-1] == [
+            f"c/{n}" for n in range(books.count)
+        ]
+
+    # Each stop seals a run. Only a read by date commits the sums.
+    for number in [signal.SIGTERM] * 14 + [signal.SIGKILL, signal.SIGTERM]:
+        books.pay()
+        rng.choice([search, books.check])()
+        books.restart(number)
+    search()
+    books.check()
+    assert "it is rebuilt" not in books.cluster.said() and 1 < len(runs()) < 15
+    for count, harm in enumerate(
+        [os.remove, flip_first_byte, lambda path: os.truncate(path, 9)], 1
+    ):
+        books.pay()
+        search()
+        harm(runs()[0])
+        search()
+        books.check()
+        eventually(lambda count=count: books.cluster.said().count("it is rebuilt") == count)
+        eventually(runs)
+    os.remove(books.folder / "books.sqlite")
+    books.pay()
+    search()
+    books.check()
+
+
+def flip_first_byte(path):
+    with open(path, "r+b") as file:
+        first = file.read(1)[0]
+        file.seek(0)
+        file.write(bytes([first ^ 1]))
+
+
+def test_a_search_commits_only_labels_and_annotations(start):
+    books = Books(start(1))
+    http, log = books.cluster.http(), books.folder / "books.sqlite-wal"
+    read(http, "/v1/periods")
+    before = log.stat().st_size
+    operate(http, [payment("bank", "ann", transaction_id="p", reference="r")])
+    assert len(read(http, "/v1/operations", reference="r")["operations"]) == 1
+    assert log.stat().st_size == before
+    operate(http, [{"type": "annotate", "operation": "p", "metadata": {"k": "v"}}])
+    found = read(http, "/v1/operations", **{"metadata.k": "v", "type": "payment"})["operations"]
+    assert [one["transaction_id"] for one in found] == ["p"]
+    operate(http, [{"type": "open_account", "account": "bob", "metadata": {"k": "v"}}])
+    found = read(http, "/v1/accounts", **{"metadata.k": "v"})["accounts"]
+    assert [one["account"] for one in found] == ["bob"]
 
 
 def test_lost_and_emptied_files(start):

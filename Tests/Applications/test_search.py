@@ -218,15 +218,21 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
     compare(size(170, quick=60))
     path = cluster.directory / "node0/index/books.sqlite"
 
+    def runs():
+        return sorted(path.parent.glob("terms/*.terms"))
+
     def scatter():
-        data = bytearray(path.read_bytes())
-        for page in range(8 * 4096, len(data), 4096):
-            data[page + rng.randrange(4096)] ^= 4
-        path.write_bytes(data)
+        for file in [path, *runs()]:
+            data = bytearray(file.read_bytes())
+            for page in range(8 * 4096 if file == path else 0, len(data) - 4096, 4096):
+                data[page + rng.randrange(4096)] ^= 4
+            file.write_bytes(data)
 
     for end, damage in [
         (signal.SIGKILL, lambda: None),
         (signal.SIGKILL, lambda: flip(f"{path}-wal")),
+        (signal.SIGTERM, lambda: None),
+        (signal.SIGTERM, lambda: runs()[0].unlink()),
         (signal.SIGTERM, scatter),
         (signal.SIGTERM, lambda: path.write_bytes(path.read_bytes()[: 9 * 4096])),
         (signal.SIGKILL, lambda: shutil.rmtree(path.parent)),

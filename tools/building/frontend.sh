@@ -34,7 +34,7 @@ is_optimized() {
     # Those that save the tests and the simulator more time than their optimization takes.
     case $module in
       Bytes | HybridTime | PlainText | Evidence | SegmentLog | LedgerRecords | Ledger | Raft | \
-        ClockSync | Replica | NodeRuntime | Simulation | LedgerModel | Books | \
+        ClockSync | Replica | TermIndex | NodeRuntime | Simulation | LedgerModel | Books | \
         NIOCore | NIOPosix | NIOConcurrencyHelpers | _NIODataStructures) return 0 ;;
       *) return 1 ;;
     esac

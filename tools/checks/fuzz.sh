@@ -2,7 +2,7 @@
 # Fuzzes the decoders of external input with libFuzzer: tools/checks/fuzz.sh [TARGET] [SECONDS]
 #
 # TARGET is segment, records, peer-frame, http-body, evidence, format-1, payment-file, results,
-# claims, zone-file, statement, bucket, or all. Each target runs for SECONDS (default 600).
+# terms, claims, zone-file, statement, bucket, or all. Each target runs for SECONDS (default 600).
 # Inputs that reach new code are added to data/tests/fuzz/TARGET, which the tests replay. A violated
 # property, a hang or excessive memory use gives exit status 1; the input is then in
 # .build/fuzz/found/TARGET.
@@ -15,7 +15,7 @@ export ASAN_OPTIONS=quarantine_size_mb=16:malloc_context_size=8
 # shellcheck source=tools/building/setup.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../building/setup.sh"
 
-all=(segment records peer-frame http-body evidence format-1 payment-file results claims zone-file statement bucket)
+all=(segment records peer-frame http-body evidence format-1 payment-file results terms claims zone-file statement bucket)
 wanted=("${1:-all}")
 seconds=${2:-600}
 if [ "${wanted[0]}" = all ]; then wanted=("${all[@]}"); fi

@@ -4,11 +4,13 @@ package import SegmentLog
 import Synchronization
 
 /// What derived files contain. The raw value is the name of their folder, and their ending.
-package enum DerivedFileKind: String, Sendable, CaseIterable {
+package enum DerivedFileKind: String, Sendable {
   /// Old transaction ids.
   case ids
   /// Segment results.
   case results
+  /// Runs of the search index.
+  case terms
 }
 
 /// An event of a folder of derived files, for the operator.

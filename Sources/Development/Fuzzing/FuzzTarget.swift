@@ -19,6 +19,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
   case paymentFile = "payment-file"
   /// A page of a segment's results.
   case results
+  /// A page of a run of the search index.
+  case terms
   /// The ledger's part of a segment's claims.
   case claims
   /// A file of the system's table of time zones.
@@ -40,6 +42,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .formatOne: FormatOneFuzzing.run(input)
     case .paymentFile: PaymentFileFuzzing.run(input)
     case .results: ResultsFuzzing.run(input)
+    case .terms: TermsFuzzing.run(input)
     case .claims: ClaimsFuzzing.run(input)
     case .zoneFile: ZoneFuzzing.run(input)
     case .statement: StatementFuzzing.run(input)
@@ -58,6 +61,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case .formatOne: FormatOneSeeds.all
     case .paymentFile: PaymentFileSeeds.all
     case .results: ResultsFuzzing.seeds
+    case .terms: TermsFuzzing.seeds
     case .claims: ClaimsFuzzing.seeds
     case .zoneFile: ZoneFuzzing.seeds
     case .statement: StatementFuzzing.seeds

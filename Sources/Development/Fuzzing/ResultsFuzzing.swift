@@ -14,17 +14,17 @@ enum ResultsFuzzing {
 
   static func run(_ input: [UInt8]) {
     for changed in 0..<segmentCount {
-      let files = ResultsInMemory()
+      let files = DerivedFilesInMemory()
       var ledger = LedgerState(seed: 1)
       let digests = fill(&ledger, files)
-      files.all[changed].replaceStart(with: page(input, digest: digests[changed]))
+      files.all[changed].replace(at: 0, with: page(input, digest: digests[changed]))
       read(ledger)
     }
   }
 
   /// The pages that the ledger writes, without the zeros at their ends.
   static var seeds: [[UInt8]] {
-    let files = ResultsInMemory()
+    let files = DerivedFilesInMemory()
     var ledger = LedgerState(seed: 1)
     _ = fill(&ledger, files)
     return files.all.map { file in
@@ -34,7 +34,9 @@ enum ResultsFuzzing {
   }
 
   /// Applies segments with payments and a rejection each. Returns the digest after each.
-  private static func fill(_ ledger: inout LedgerState, _ files: ResultsInMemory) -> [Digest256] {
+  private static func fill(_ ledger: inout LedgerState, _ files: DerivedFilesInMemory)
+    -> [Digest256]
+  {
     let isKept = ledger.keepResults(in: files)
     precondition(isKept, "an empty ledger can keep results")
     var digests: [Digest256] = []
@@ -84,52 +86,4 @@ enum ResultsFuzzing {
     var rejections = ledger.rejections(at: [])
     for number in numbers { _ = try? rejections?.rejection(at: EventSequence(number)) }
   }
-}
-
-/// An in-memory store of results files, which writes them immediately and never removes them.
-private final class ResultsInMemory: DerivedFileStorage {
-  final class File: DerivedFile {
-    let bytes = Mutex<[UInt8]>([])
-
-    func replaceStart(with start: [UInt8]) {
-      bytes.withLock { $0.replaceSubrange(..<start.count, with: start) }
-    }
-
-    func size() -> UInt64 { UInt64(bytes.withLock { $0.count }) }
-    func write(_ new: UnsafeRawBufferPointer, at offset: UInt64) { bytes.withLock { $0 += new } }
-    func sync() {}
-
-    func read(
-      at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer
-    ) throws(DerivedFileProblem) {
-      let piece = bytes.withLock { $0.dropFirst(Int(offset)).prefix(buffer.count) }
-      guard piece.count == buffer.count else { throw .damaged }
-      buffer.copyBytes(from: piece)
-    }
-  }
-
-  private let files = Mutex<[(events: ClosedRange<EventSequence>, file: File)]>([])
-
-  var all: [File] { files.withLock { $0.map(\.file) } }
-  var freeByteCount: UInt64? { nil }
-  var savedThrough: EventSequence { .zero }
-
-  func ranges() -> [ClosedRange<EventSequence>] { files.withLock { $0.map(\.events) } }
-
-  func open(_ range: ClosedRange<EventSequence>) throws(DerivedFileProblem) -> any DerivedFile {
-    guard let place = ranges().firstIndex(of: range) else { throw .file("missing") }
-    return all[place]
-  }
-
-  func create(_ range: ClosedRange<EventSequence>) -> any DerivedFile {
-    let file = File()
-    files.withLock { $0.append((range, file)) }
-    return file
-  }
-
-  func complete(_ range: ClosedRange<EventSequence>) {}
-  func remove(_ range: ClosedRange<EventSequence>) {}
-  func beside(_ work: @escaping @Sendable () -> Void) { work() }
-  func failed(_ problem: DerivedFileProblem) { preconditionFailure("memory can be written") }
-  func saved(through sequence: EventSequence) {}
 }

@@ -131,26 +131,6 @@ package final class Database {
     }
   }
 
-  /// Runs a statement without a result once for each row, with its number and its range of `bytes`
-  /// as the two values. Precondition: no range is empty.
-  package func run(
-    _ text: String, rows: [(number: Int, blob: Range<Int>)], in bytes: borrowing RawSpan
-  )
-    throws
-  {
-    guard let statement = try prepared(text) else { return }
-    try bytes.withUnsafeBytes { bytes in
-      for (number, blob) in rows {
-        precondition(!blob.isEmpty && blob.upperBound <= bytes.count)
-        defer { sqlite3_reset(statement) }
-        try require(sqlite3_bind_int64(statement, 1, Int64(number)))
-        let start: UnsafeRawPointer? = bytes.baseAddress?.advanced(by: blob.lowerBound)
-        try require(sqlite3_bind_blob(statement, 2, start, Int32(blob.count), csqlite_transient()))
-        if case let status = sqlite3_step(statement), status != SQLITE_DONE { try require(status) }
-      }
-    }
-  }
-
   private func prepared(_ text: String) throws(SQLiteError) -> Handle? {
     if let known = statements[text] { return known }
     var new: Handle?

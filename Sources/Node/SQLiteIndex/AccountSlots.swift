@@ -22,8 +22,8 @@ struct AccountSlots {
       for (place, term) in all.enumerated() { hashes[place] = term.hash }
     }
 
-    func add(to rows: inout TermRows) {
-      for place in 0..<count { rows.add(hashes[place]) }
+    func append(to all: inout [UInt64]) {
+      for place in 0..<count { all.append(hashes[place]) }
     }
   }
 

@@ -65,7 +65,11 @@ package struct IndexWindow: Sendable {
   /// The zone that the window's last event sets. A window ends at each event that may change the
   /// calendar.
   package private(set) var zone: BookZone?
+  /// The event before the window's first.
+  package let start: EventSequence
   package private(set) var end: EventSequence
+  /// The window ends at this event at the latest.
+  private let limit: EventSequence
   /// The ``EventPosition/mark`` of ``end``.
   package var mark: UInt64 = 0
   private var hasher: TermHasher
@@ -74,8 +78,11 @@ package struct IndexWindow: Sendable {
   /// The hashes of the terms that the records themselves state.
   var hashes: [UInt64] { hasher.hashes }
 
-  package init(after sequence: EventSequence, terms: IndexedTerms) {
+  package init(after sequence: EventSequence, limit: EventSequence, terms: IndexedTerms) {
+    precondition(sequence < limit, "a window may have an event")
+    start = sequence
     end = sequence
+    self.limit = limit
     hasher = TermHasher(terms)
   }
 
@@ -156,15 +163,17 @@ package struct IndexWindow: Sendable {
       defer { sequence = sequence.next }
       guard sequence > end else { continue }
       end = sequence
-      guard let kind = record.kind else { continue }
+      let kind: EventKind? = record.kind
       if kind == .payment {
         add(try TransferView(record, in: bytes), in: bytes)
-      } else if kind.isFromClient {
+      } else if let kind, kind.isFromClient {
         try add(kind, body: record.body, in: bytes)
       } else if kind == .zone {
         zone = try ZoneChange(record.body, in: bytes).zone
       }
-      guard kind != .zone, kind != .closePeriod, stepCount < Self.stepCountMax else { return false }
+      guard kind != .zone, kind != .closePeriod, stepCount < Self.stepCountMax, end < limit else {
+        return false
+      }
     }
     return true
   }

@@ -12,13 +12,20 @@ package struct StoreDamage: Error, Sendable {
 
   /// Returns whether an error of the store only says that the disk has no room.
   package static func isFullDisk(_ error: any Error) -> Bool {
-    (error as? SQLiteError)?.isFull == true
+    error is FullDiskError || (error as? SQLiteError)?.isFull == true
   }
 
   /// Returns whether an error shows that the store is corrupted.
   package static func isShown(by error: any Error) -> Bool {
     error is StoreDamage || error is DecodeError || (error as? SQLiteError)?.isDamage == true
   }
+}
+
+/// A run of the search index is not written, because it would leave too little free space.
+package struct FullDiskError: Error, CustomStringConvertible {
+  package init() {}
+
+  package var description: String { "the disk is full" }
 }
 
 /// How far the store has followed the log. Its sums are those under this calendar.
@@ -61,11 +68,7 @@ package struct StoreState: Sendable {
 /// The tables (Ledger's decisions 0006 and 0007). SQLite has no integers of 128 bits, so sums are
 /// in blobs.
 enum StoreFormat {
-  static let version = 4
-  /// Finds a row if a store of version 3 has all terms of all its events, as one that the last
-  /// release has built from the start does. Only its version differs then.
-  static let completenessQuery =
-    "SELECT 1 FROM converted, coverage WHERE sequence = 0 AND start = 0 AND last = ?"
+  static let version = 5
   /// A row of `sums` holds a block of 2^`blockShift` consecutive days of one account.
   static let blockShift = 5
 
@@ -87,18 +90,11 @@ enum StoreFormat {
 
   /// The tables for searches, which exist only with ``IndexedTerms/isOn``.
   static let searchTables = [
-    // Each operation under its sequence, with the words of its terms. Only their index is kept.
-    """
-    CREATE VIRTUAL TABLE terms
-    USING fts5(words, content='', detail=none, columnsize=0, tokenize=ascii)
-    """,
-    // More terms in memory mean fewer merges. The default is 1 MiB.
-    "INSERT INTO terms (terms, rank) VALUES ('hashsize', 8388608)",
     // The accounts that have ever had a pair of metadata, by its hash.
     """
     CREATE TABLE labels (pair INTEGER, name BLOB, decimals INTEGER, code BLOB,
     PRIMARY KEY (pair, name, code, decimals)) WITHOUT ROWID
-    """,
+    """
   ]
 
   /// The tables of annotations.

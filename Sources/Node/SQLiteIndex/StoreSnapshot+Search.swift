@@ -2,6 +2,7 @@ package import LedgerRecords
 package import Bytes
 package import Books
 import SQLite
+import TermIndex
 
 /// The reads of a search. They give candidates, which the caller must check.
 extension StoreSnapshot {
@@ -13,29 +14,15 @@ extension StoreSnapshot {
     for clauses: [[SearchTerm]], among events: inout Range<UInt64>, isAscending: Bool, countMax: Int
   ) throws -> [EventSequence] {
     assert(!events.isEmpty, "there is nothing to search")
-    let shift = IndexedTerms.spanShift
-    let start = ((isAscending ? events.lowerBound : events.upperBound - 1) >> shift) << shift
-    let span = events.clamped(to: start..<start + (1 << shift))
+    guard let runs else { preconditionFailure("the snapshot is for a search") }
     let usable: [[SearchTerm]] =
       clauses.isEmpty ? [SearchTerm.typeNames.map { SearchTerm(.type, $0.utf8) }] : clauses
-    let groups = usable.map { terms in
-      let words = terms.map { term in
-        withUnsafeBytes(of: SearchTerm.word(term.indexed.hash, at: start)) { Array($0) }
-      }
-      return Array("(".utf8) + words.joined(separator: "OR ".utf8) + ")".utf8
-    }
-    var found: [UInt64] = []
-    try database.run(
-      "SELECT rowid FROM terms WHERE terms MATCH ? AND rowid >= ? AND rowid < ? ORDER BY rowid"
-        + (isAscending ? "" : " DESC"),
-      [
-        .blob(Array(groups.joined(separator: " AND ".utf8))), .integer(Int(span.lowerBound)),
-        .integer(Int(span.upperBound)),
-      ]
-    ) { row in
-      found.append(UInt64(clamping: row.integer(0)))
-      return found.count < countMax
-    }
+    var rest: Range<UInt64> = events
+    var found: [UInt64] = try runs.find(
+      usable.map { $0.map(\.indexed.hash) }, among: &rest, isAscending: isAscending,
+      countMax: countMax)
+    let span: Range<UInt64> =
+      isAscending ? events.lowerBound..<rest.lowerBound : rest.upperBound..<events.upperBound
     for pair in clauses.joined() where pair.kind == .metadata {
       found += try annotated(with: pair, among: span, isAscending: isAscending, countMax: countMax)
     }

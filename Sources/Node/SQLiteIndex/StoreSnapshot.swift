@@ -2,6 +2,7 @@ package import LedgerRecords
 package import Books
 package import Bytes
 import SQLite
+package import TermIndex
 
 /// The store as of one commit. The writer continues meanwhile.
 ///
@@ -9,6 +10,8 @@ import SQLite
 package final class StoreSnapshot: @unchecked Sendable {
   let database: Database
   package var state: StoreState
+  /// For a search, the terms of all events up to that of ``state``.
+  package var runs: TermIndex?
 
   package init(_ path: String) throws {
     database = try StoreFormat.open(path, mayCreate: false)

@@ -2,23 +2,25 @@ package import LedgerRecords
 package import Books
 import Bytes
 import Ledger
+package import TermIndex
 
 /// Adds windows of the log to the store.
 extension StoreWriter {
   private static let rejected: UInt64 = SearchTerm.rejected.hash
 
-  /// Returns the steps whose accounts the ledger must name for ``addSums(of:named:from:)``.
+  /// Returns the steps whose accounts the ledger must name for ``add(named:)``.
   package func unnamedSteps(of window: IndexWindow) throws -> [Entry] {
     try makeRoom()
     let accounts: AccountSlots = accounts
     return window.steps.filter { accounts.slots(of: $0) == nil }
   }
 
+  /// Takes the accounts of the ``unnamedSteps(of:)``, before a window's sums or terms are made.
+  package func add(named steps: [NamedEntry]) { for step in steps { accounts.add(step) } }
+
   /// Adds a window's movements to the sums. With `old`, it moves them from their days in that
   /// calendar to their days in the current one.
-  package func addSums(of window: IndexWindow, named: [NamedEntry], from old: BookCalendar?) throws
-  {
-    for step in named { accounts.add(step) }
+  package func addSums(of window: IndexWindow, from old: BookCalendar?) throws {
     let calendar: BookCalendar = state.calendar
     for one in window.operations where one.outcome == .applied {
       let day: Day = calendar.day(of: one.sequence, time: one.time, valueDate: one.valueDate)
@@ -46,40 +48,38 @@ extension StoreWriter {
     }
   }
 
-  /// Makes a window's operations searchable. For each leg, `inherited` has the hashes of the texts
-  /// that it takes from another operation. Precondition: the window's sums were added last.
-  package func addTerms(of window: IndexWindow, inherited: [[UInt64]?]) throws {
-    let (hashes, accounts): ([UInt64], AccountSlots) = (window.hashes, accounts)
-    var rows = TermRows(
-      rowCount: window.operations.count, wordCount: hashes.count + 4 * window.steps.count)
+  /// Returns the terms of a window's operations. For each leg, `inherited` has the hashes of the
+  /// texts that it takes from another operation.
+  package func terms(of window: IndexWindow, inherited: [[UInt64]?]) throws -> TermRows {
+    let stated: [UInt64] = window.hashes
+    let accounts: AccountSlots = accounts
+    var hashes: [UInt64] = []
+    var rows: [(sequence: EventSequence, end: Int)] = []
+    hashes.reserveCapacity(stated.count + 8 * window.steps.count)
+    rows.reserveCapacity(window.operations.count)
     // In loops of their own, the processor waits for the memory of many accounts at once.
     let slots: [(Int, Int)?] = window.steps.map(accounts.slots)
     let seeds: [UInt64] = slots.map { $0.map { accounts.terms[$0.0].amountSeed } ?? 0 }
     for one in window.operations where one.outcome != .retry {
-      rows.begin(one.sequence)
-      for place in one.terms { rows.add(hashes[place]) }
-      if one.outcome == .rejected { rows.add(Self.rejected) }
-      if one.steps.isEmpty, let more = window.indirectTerms[one.sequence] {
-        for hash in more { rows.add(hash) }
-      }
-      for leg in one.legs { for hash in inherited[leg] ?? [] { rows.add(hash) } }
+      for place in one.terms { hashes.append(stated[place]) }
+      if one.outcome == .rejected { hashes.append(Self.rejected) }
+      if one.steps.isEmpty, let more = window.indirectTerms[one.sequence] { hashes += more }
+      for leg in one.legs { for hash in inherited[leg] ?? [] { hashes.append(hash) } }
       for place in one.steps {
         guard let (sender, receiver) = slots[place] else { throw DerivedFileProblem.damaged }
         let step: Entry = window.steps[place]
         let seed: UInt64 = seeds[place]
-        rows.add(SearchTerm.hash(amount: step.statedUnits, seed: seed))
+        hashes.append(SearchTerm.hash(amount: step.statedUnits, seed: seed))
         // The records of captures, voids and refunds do not name their accounts.
         guard step.type != .payment, step.type != .hold else { continue }
         if let units = one.total?.minorUnits(of: accounts.keys[sender].currency) {
-          rows.add(SearchTerm.hash(amount: units, seed: seed))
+          hashes.append(SearchTerm.hash(amount: units, seed: seed))
         }
-        accounts.terms[sender].add(to: &rows)
-        accounts.terms[receiver].add(to: &rows)
+        accounts.terms[sender].append(to: &hashes)
+        accounts.terms[receiver].append(to: &hashes)
       }
+      rows.append((one.sequence, hashes.count))
     }
-    try self.add(rows)
-    for (place, operation) in window.decoded where window.operations[place].outcome == .applied {
-      try addLabels(of: operation)
-    }
+    return TermRows(hashes: hashes, rows: rows)
   }
 }

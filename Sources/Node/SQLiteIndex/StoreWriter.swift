@@ -1,10 +1,10 @@
-package import LedgerRecords
+import LedgerRecords
 import Books
 import Bytes
 import SQLite
 
-/// Adds movements to the sums by account and day, and operations to the index of searches. It
-/// changes no row of any other day.
+/// Adds movements to the sums by account and day, and keeps the labels of accounts and the
+/// annotations. It changes no row of any other day.
 ///
 /// `@unchecked Sendable`: its owner makes one call at a time, and waits for its end.
 package final class StoreWriter: @unchecked Sendable {
@@ -23,8 +23,8 @@ package final class StoreWriter: @unchecked Sendable {
   /// they are written to the database.
   private static let pendingCountMax = 150_000
 
-  /// The maximum number of bytes of words in one transaction.
-  private static let wordByteCountMax = 16 << 20
+  /// The maximum number of bytes of labels and annotations in one transaction.
+  private static let pairByteCountMax = 16 << 20
 
   private var files: StoreFiles
   private let terms: IndexedTerms
@@ -38,7 +38,7 @@ package final class StoreWriter: @unchecked Sendable {
   var accounts = AccountSlots()
   private var displacedCount = 0
   private var isInTransaction = false
-  private var wordByteCount = 0
+  private var pairByteCount = 0
   private var hasWrittenSums = false
   /// The state of the store, including the movements that are not committed yet.
   package var state: StoreState
@@ -70,31 +70,20 @@ package final class StoreWriter: @unchecked Sendable {
       var empty = StoreState()
       empty.termsMark = terms.mark
       try empty.write(to: database)
-    } else if version != StoreFormat.version, version != 3 || !Self.isComplete(database) {
+      try database.run("PRAGMA user_version = \(StoreFormat.version)")
+      try database.run("COMMIT")
+    } else if version != StoreFormat.version {
       throw StoreDamage(isOfOtherVersion: true)
     }
-    if version != StoreFormat.version {
-      try database.run("PRAGMA user_version = \(StoreFormat.version)")
-    }
-    if version == 0 { try database.run("COMMIT") }
     state = try StoreState(in: database)
     guard state.termsMark == terms.mark else { throw StoreDamage() }
   }
 
-  /// Returns whether a store of version 3 can be used as it is, so that searches need not wait for
-  /// a rebuild after an upgrade.
-  private static func isComplete(_ database: Database) -> Bool {
-    guard let last = try? StoreState(in: database).sequence else { return false }
-    var isFound = false
-    try? database.run(StoreFormat.completenessQuery, [.integer(Int(last.rawValue))]) { _ in
-      isFound = true
-      return false
-    }
-    return isFound
-  }
+  /// Whether the transaction has labels or annotations. Otherwise a search needs no commit.
+  package var hasPendingPairs: Bool { pairByteCount > 0 }
 
   /// Whether the transaction has written enough to be worth committing.
-  package var isCommitDue: Bool { hasWrittenSums || wordByteCount >= Self.wordByteCountMax }
+  package var isCommitDue: Bool { hasWrittenSums || pairByteCount >= Self.pairByteCountMax }
 
   /// The size of the store's files.
   package var byteCount: Int { files.byteCount }
@@ -116,17 +105,14 @@ package final class StoreWriter: @unchecked Sendable {
     isInTransaction = true
   }
 
-  /// Makes operations searchable. Precondition: the terms are on, and events ascend.
-  func add(_ rows: TermRows) throws {
-    try begin()
-    let words: [UInt64] = rows.words
-    try database.run(
-      "INSERT INTO terms (rowid, words) VALUES (?, ?)", rows: rows.rows, in: words.span.bytes)
-    wordByteCount += 8 * rows.words.count
+  /// Notes the metadata that a window's applied operations give accounts.
+  package func addLabels(of window: IndexWindow) throws {
+    for (place, operation) in window.decoded where window.operations[place].outcome == .applied {
+      try addLabels(of: operation)
+    }
   }
 
-  /// Notes the metadata that an applied operation gives accounts. Precondition: the terms are on.
-  package func addLabels(of operation: ClientOperation) throws {
+  private func addLabels(of operation: ClientOperation) throws {
     for member in operation.members where member.metadata != nil && member.accounts.count == 1 {
       var pairs: [SearchTerm] = []
       SearchTerm.forEachText(of: member) { if terms.has($0) { pairs.append($0) } }
@@ -135,6 +121,7 @@ package final class StoreWriter: @unchecked Sendable {
         try database.run(
           "INSERT OR IGNORE INTO labels VALUES (?, ?, ?, ?)",
           [.integer(Int(truncatingIfNeeded: pair.hash))] + StoreFormat.key(member.accounts[0]))
+        pairByteCount += 32 + member.accounts[0].name.count
       }
     }
   }
@@ -152,7 +139,7 @@ package final class StoreWriter: @unchecked Sendable {
         try database.run(
           "REPLACE INTO annotations (key, value, operation, sequence) VALUES (?, ?, ?, ?)",
           row + [.integer(Int(sequence.rawValue))])
-        wordByteCount += 3 * (16 + pair.key.count + pair.value.count)
+        pairByteCount += 3 * (16 + pair.key.count + pair.value.count)
         guard terms.has(key: pair.key) else { continue }
         try database.run("REPLACE INTO annotated VALUES (?, ?, ?)", row)
       }
@@ -199,7 +186,7 @@ package final class StoreWriter: @unchecked Sendable {
     try database.run("COMMIT")
     isInTransaction = false
     hasWrittenSums = false
-    wordByteCount = 0
+    pairByteCount = 0
     try files.checkpoint(database)
   }
 

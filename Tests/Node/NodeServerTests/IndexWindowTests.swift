@@ -25,7 +25,7 @@ import Testing
         DecidedOperation(operation, outcome: .applied).forEachTerm(Originals()) {
           if terms.has($0) { expected.insert($0.hash) }
         }
-        var window = IndexWindow(after: .zero, terms: terms)
+        var window = IndexWindow(after: .zero, limit: EventSequence(9), terms: terms)
         let takesMore = try window.add(bytes, from: EventSequence(1))
         #expect(Set(window.hashes) == expected, "\(sample.text)")
         #expect(takesMore == (kind != .closePeriod))
@@ -33,25 +33,6 @@ import Testing
       }
     }
     #expect(count > 20)
-  }
-
-  /// Stored indexes have these bytes.
-  @Test func `a word has seven bits of the hash in each byte, and a space`() {
-    let word = SearchTerm.word(1 | 2 << 7 | 127 << 42 | 1 << 49, at: 1)
-    #expect(withUnsafeBytes(of: word) { Array($0) } == [129, 130, 128, 128, 128, 128, 255, 32])
-    for bit in 0..<64 {
-      let expected = 0x2080_8080_8080_8080 | (bit < 49 ? UInt64(1) << (bit + bit / 7) : 0)
-      #expect(SearchTerm.word(1 << bit, at: 1) == expected.littleEndian)
-    }
-  }
-
-  @Test func `an operation has each word once, also if two hashes end in the same bits`() {
-    var rows = TermRows()
-    for sequence in [EventSequence(1), EventSequence(2)] {
-      rows.begin(sequence)
-      for hash: UInt64 in [1, 65, 1, 2, 65] { rows.add(hash) }
-    }
-    #expect(rows.words == [1, 65, 2, 1, 65, 2].map { SearchTerm.word($0, at: 1) })
   }
 
   @Test func `the accounts of a step must be named again after the slots are removed`() throws {

@@ -1,6 +1,7 @@
 import Books
 import Bytes
 import FoundationEssentials
+import LedgerRecords
 import SQLite
 import Testing
 
@@ -17,38 +18,25 @@ import Testing
 
   deinit { try? FileManager.default.removeItem(atPath: directory) }
 
-  /// Payments whose references are their numbers modulo `modulus`.
-  private func fill(_ sequences: [UInt64], modulus: UInt64) throws {
+  /// Gives each of `count` accounts a movement.
+  private func fill(accountCount count: Int = 1) throws {
     let store = try StoreWriter(path, terms: terms)
-    var rows = TermRows()
-    for sequence in sequences {
-      rows.begin(EventSequence(sequence))
-      rows.add(SearchTerm(.account, "a".utf8).hash)
-      rows.add(SearchTerm(.reference, "r\(sequence % modulus)".utf8).hash)
+    let slots = (0..<count).map { number in
+      let name = Array("account/\(number)".utf8)
+      return store.accounts.slot(name.indices, in: name, .usd)
     }
-    try store.add(rows)
+    for slot in slots { store.add(5, between: (0, slot), on: Day(20_000), displaced: nil) }
     try store.commit()
     try store.close()
   }
 
-  private func found(
-    _ references: [UInt64], before end: UInt64, isAscending: Bool = true, countMax: Int = 1000
-  )
-    throws -> [UInt64]
-  {
-    let store = try StoreSnapshot(path)
-    let clauses = [
-      references.map { SearchTerm(.reference, "r\($0)".utf8) }, [SearchTerm(.account, "a".utf8)],
-    ]
-    var rest = 1..<end
-    var all = [UInt64]()
-    while !rest.isEmpty {
-      all += try store.candidates(
-        for: clauses, among: &rest, isAscending: isAscending, countMax: countMax
-      )
-      .map(\.rawValue)
+  private func accountCount() throws -> Int {
+    var count = 0
+    try StoreSnapshot(path).forEachAccount(of: .all, from: [], in: Day(0)...Day(20_000)) { _, _ in
+      count += 1
+      return true
     }
-    return all
+    return count
   }
 
   /// A writer that waited for the reader at each commit would exceed the suite's time limit.
@@ -67,7 +55,7 @@ import Testing
   }
 
   @Test func `a reader that outlives the writer leaves a store that opens`() throws {
-    try fill([1], modulus: 1)
+    try fill()
     var store: StoreWriter? = try StoreWriter(path, terms: terms)
     var reader: StoreSnapshot? = try StoreSnapshot(path)
     store?.state.sequence = EventSequence(7)
@@ -79,29 +67,15 @@ import Testing
   }
 
   @Test func `an empty log is damage only if its pages were not all copied`() throws {
-    try fill([1], modulus: 1)
+    try fill()
     try Data("9 1f".utf8).write(to: URL(filePath: path + "-checkpoint"))
     _ = try StoreWriter(path, terms: terms)
     try Data("99".utf8).write(to: URL(filePath: path + "-checkpoint"))
     #expect(throws: StoreDamage.self) { try StoreWriter(path, terms: terms) }
   }
 
-  @Test(arguments: [1, 2, 100])
-  func `a search passes the ends of spans in both directions`(countMax: Int) throws {
-    let ends: [UInt64] = [1, 2, 9].map { $0 << IndexedTerms.spanShift }
-    let sequences: [UInt64] = [1, 2, 3] + ends.flatMap { end in Array(end - 3...end + 3) }
-    try fill(sequences, modulus: 3)
-    for end in [ends[1], ends[1] + 1, ends[2] + 9] {
-      let expected = sequences.filter { $0 % 3 != 1 && $0 < end }
-      #expect(try found([0, 2], before: end, countMax: countMax) == expected)
-      #expect(
-        try found([0, 2], before: end, isAscending: false, countMax: countMax)
-          == expected.reversed())
-    }
-  }
-
   @Test func `a changed byte is damage, or changes no result`() throws {
-    try fill(Array(1...3000), modulus: 1000)
+    try fill(accountCount: 3000)
     let whole = Array(try Data(contentsOf: URL(filePath: path)))
     var random = SeededGenerator(seed: 1)
     var damageCount = 0
@@ -110,7 +84,7 @@ import Testing
       bytes[page * 4096 + .random(in: 0..<4096, using: &random)] ^= 1
       try Data(bytes).write(to: URL(filePath: path))
       do {
-        #expect(try found(Array(0..<250), before: 3001).count == 750, "page \(page)")
+        #expect(try accountCount() == 3000, "page \(page)")
       } catch {
         #expect(StoreDamage.isShown(by: error), "page \(page): \(error)")
         damageCount += 1
@@ -146,7 +120,7 @@ import Testing
   }
 
   @Test func `a store with other keys is not used`() throws {
-    try fill([1], modulus: 1)
+    try fill()
     for keys in [nil, ["order"]] {
       #expect(throws: StoreDamage.self) {
         try StoreWriter(path, terms: IndexedTerms(metadataKeys: keys))

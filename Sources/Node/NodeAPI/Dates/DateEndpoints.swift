@@ -45,7 +45,7 @@ extension Endpoint {
     _ = try TrialBalanceQuery(request, currency: currency, today: .last)
     try await node.confirm(request.query)
     let ledger: String? = await node.ledgerIdentity.text()
-    return try await node.indexedPage { store async throws(HTTPProblem) in
+    return try await node.indexedPage(of: .books) { store async throws(HTTPProblem) in
       let today = node.today(in: store.state.calendar)
       let query = try TrialBalanceQuery(request, currency: currency, today: today)
       let (page, cursor) = try await query.page(of: store, node.index, ledger: ledger)

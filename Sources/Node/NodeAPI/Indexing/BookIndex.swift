@@ -3,58 +3,40 @@ import LedgerRecords
 import NIOCore
 import Books
 import Bytes
+import DerivedFiles
 import Glibc
+import HostFiles
 import HybridTime
 package import Logging
 import NIOPosix
 import NodeRuntime
 import ServiceLifecycle
 import Synchronization
+import TermIndex
 
 /// Keeps the sums by account and day, and the terms of searches, in `index/`. It follows the log
-/// beside the ledger, below the priority of payments, and makes the store again if that is missing
-/// or corrupted.
+/// beside the ledger, below the priority of payments, and makes again what is missing or
+/// corrupted.
 package final class BookIndex: Sendable {
-  /// How long a read waits for the index.
-  private static let readTimeout = Duration.seconds(3)
   /// How long changes stay in memory while no read needs them.
   private static let commitInterval = Duration.seconds(30)
+  /// The open run is sealed at least this often, so that a start after a crash reads no segment
+  /// that has been archived.
+  private static let sealInterval = Duration.seconds(3600)
 
   /// An index that is more than this many events behind may not use the disk's reserve.
-  private static let shortLagCountMax: UInt64 = 1 << 20
-
-  private struct Progress {
-    /// The last event that readers find in the store, or nil while there is none.
-    var committed: EventSequence?
-    /// The last event of the last transaction. Those from there to `committed` change nothing.
-    var written = EventSequence.zero
-    /// The last event that was read from the log.
-    var reached = EventSequence.zero
-    /// The event that a read waits for.
-    var wanted = EventSequence.zero
-    /// Why the index does not continue, for the node's log.
-    var failure: String?
-    /// Whether a read has found damage.
-    var isDamaged = false
-    var byteCount = 0
-    /// Whether the node stops, so that no read may begin.
-    var isStopping = false
-    /// The reads in progress.
-    var snapshots: [OpenSnapshot] = []
-  }
-
-  private struct OpenSnapshot { weak var store: StoreSnapshot? }
+  static let shortLagCountMax: UInt64 = 1 << 20
 
   let terms: IndexedTerms
   private let directory: String
-  private let node: any FeedResource & StatusResource
+  let node: any FeedResource & StatusResource
   private let logger: Logger
-  private let progress = Mutex(Progress())
+  let progress = Mutex(IndexProgress())
   private let writers = NIOThreadPool(numberOfThreads: 1)
-  private let readers = NIOThreadPool(numberOfThreads: 2)
+  let readers = NIOThreadPool(numberOfThreads: 2)
   /// Look-ups by id have their own thread, so that they never wait for a search or a report.
-  private let lookupPool = NIOThreadPool(numberOfThreads: 1)
-  private let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+  let lookupPool = NIOThreadPool(numberOfThreads: 1)
+  let wakings = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
   /// The totals of the last trial balances, for their further pages.
   let totals = Mutex<[(key: TrialBalanceQuery.TotalsKey, rows: [TrialBalance.Row])]>([])
 
@@ -71,8 +53,8 @@ package final class BookIndex: Sendable {
     for pool in [writers, readers, lookupPool] { pool.start() }
   }
 
-  private var isStopping: Bool { progress.withLock { $0.isStopping } }
-  private var path: String { directory + "/books.sqlite" }
+  var isStopping: Bool { progress.withLock { $0.isStopping } }
+  var path: String { directory + "/books.sqlite" }
 
   /// The index's progress. Reading it is cheap and never waits.
   var state: IndexState {
@@ -90,6 +72,10 @@ package final class BookIndex: Sendable {
     node.status().disk.reserveByteCount / 4 * (isFarBehind ? 5 : 2)
   }
 
+  private var keptByteCount: UInt64 {
+    keptByteCount(isFarBehind: state.lagCount > Self.shortLagCountMax)
+  }
+
   /// Follows the log until graceful shutdown.
   package func run() async {
     await cancelWhenGracefulShutdown {
@@ -99,6 +85,7 @@ package final class BookIndex: Sendable {
       }
       await ticks
     }
+    await closeRuns()
     for pool in [writers, readers, lookupPool] { try? await pool.shutdownGracefully() }
   }
 
@@ -114,7 +101,8 @@ package final class BookIndex: Sendable {
       if case ReadProblem.unreadable(let reason) = error { reason } else { "\(error)" }
     let failure = isDamage ? nil : reason
     let isNew = progress.withLock { progress in
-      progress.committed = nil
+      progress.books.ready = nil
+      progress.search.ready = nil
       if isDamage {
         progress.reached = .zero
         progress.isDamaged = false
@@ -142,12 +130,13 @@ package final class BookIndex: Sendable {
   }
 
   private func follow() async throws {
+    let runs: TermIndex? = try await openRuns()
     let store = try await writers.runBelowPayments { [self] in
       mkdir(directory, 0o777)
       return try StoreWriter(path, terms: terms, keepingFree: keptByteCount(isFarBehind: false))
     }
     var failure: (any Error)?
-    do { try await follow(with: store) } catch { failure = error }
+    do { try await follow(with: store, runs) } catch { failure = error }
     if failure.map(StoreDamage.isShown) == true {
       // This must happen before SQLite closes the database, which would copy a part of a corrupted
       // write-ahead log into it.
@@ -169,76 +158,145 @@ package final class BookIndex: Sendable {
     for store in open { store.interrupt() }
   }
 
-  private func follow(with store: StoreWriter) async throws {
+  /// Returns without an error if a run is damaged.
+  private func follow(with store: StoreWriter, _ runs: TermIndex?) async throws {
     if case let last = store.state.sequence, last > .zero {
-      let hash = try await node.readFiles(for: .longRead) { [node] _ in
-        try node.hash(containing: last)
-      }
-      guard hash.map(EventPosition.mark) == store.state.mark else { throw StoreDamage() }
+      let mark: UInt64? = try await node.readFiles(for: .longRead) { _ in try self.mark(at: last) }
+      guard mark == store.state.mark else { throw StoreDamage() }
     }
-    var committed = store.state.sequence
+    let indexer = Indexer(store, runs: runs, terms: terms, node: node, thread: writers)
     var commitTime = ContinuousClock.now
-    var written = committed
+    var sealTime = ContinuousClock.now
     var hasChanges = false
-    progress.withLock {
-      $0.committed = committed
-      $0.written = written
-      $0.reached = committed
-    }
+    progress.withLock { $0.written = store.state.sequence }
+    publish(store, indexer, hasChanges: false)
     var wakings = wakings.stream.makeAsyncIterator()
-    let indexer = Indexer(store, terms: terms, node: node, thread: writers)
-    var ahead: Task<IndexWindow, any Error>?
-    while !Task.isCancelled {
-      store.keepFree(keptByteCount(isFarBehind: state.lagCount > Self.shortLagCountMax))
-      let end: AppliedEnd = node.publishedEnd()
-      let window: IndexWindow? = try await next(after: store.state.sequence, through: end, &ahead)
-      if let window {
-        try await indexer.add(window)
-        hasChanges = hasChanges || window.hasChanges
+    var ahead: WindowAhead?
+    while !Task.isCancelled, runs?.isDamaged != true {
+      store.keepFree(keptByteCount)
+      if let runs, runs.isSealDue || .now > sealTime + Self.sealInterval {
+        do { try await seal(runs) } catch { if runs.isSealDue { throw error } }
+        sealTime = .now
       }
-      let reached = store.state.sequence
-      let now = progress.withLock { $0 }
+      let end: AppliedEnd = node.publishedEnd()
+      let window: IndexWindow? = try await next(for: indexer, through: end, &ahead)
+      if let window, try await indexer.add(window) { hasChanges = true }
+      let stored: EventSequence = store.state.sequence
+      let now: IndexProgress = progress.withLock { $0 }
       guard !now.isDamaged else { throw StoreDamage() }
       try store.checkFiles()
       // Only a commit shows that a stalled index works again, and look-ups do not ask for one.
-      let isWanted = committed < now.wanted && now.wanted <= reached || now.failure != nil
+      let isWanted: Bool =
+        now.books.awaitsCommit(through: stored) || now.failure != nil
+        || store.hasPendingPairs && now.search.awaitsCommit(through: stored)
       if hasChanges, isWanted || store.isCommitDue || .now > commitTime + Self.commitInterval {
         try await writers.runBelowPayments { try store.commit() }
-        written = reached
+        progress.withLock { $0.written = stored }
         commitTime = .now
         hasChanges = false
       }
-      // Clock reports need no write, so reads continue while the disk is full.
-      if !hasChanges { committed = reached }
-      let hasRead = window != nil
-      let byteCount = store.byteCount
-      progress.withLock {
-        $0.committed = committed
-        $0.written = written
-        $0.reached = reached
-        $0.byteCount = byteCount
-        if !hasChanges { $0.failure = nil }
-      }
+      publish(store, indexer, hasChanges: hasChanges)
+      if !hasChanges { progress.withLock { $0.failure = nil } }
       // Events are read once a second, unless they fill windows or a read waits for them.
-      if !hasRead || reached >= now.wanted && reached >= end.sequence {
+      if window == nil || indexer.end >= max(now.books.wanted, now.search.wanted, end.sequence) {
         await wakings.next()
       }
     }
   }
 
+  /// Tells the readers how far the index has come. `hasChanges` says that the store has not
+  /// committed everything.
+  private func publish(_ store: StoreWriter, _ indexer: Indexer, hasChanges: Bool) {
+    let reached: EventSequence = indexer.end
+    let byteCount: Int = store.byteCount + (progress.withLock { $0.runs }?.byteCount ?? 0)
+    progress.withLock {
+      // Clock reports need no write, so reads continue while the disk is full.
+      if !hasChanges { $0.books.ready = store.state.sequence }
+      if !store.hasPendingPairs { $0.search.ready = reached }
+      $0.reached = reached
+      $0.byteCount = byteCount
+    }
+  }
+
+  private func mark(at sequence: EventSequence) throws -> UInt64? {
+    try node.hash(containing: sequence).map(EventPosition.mark)
+  }
+
+  /// Returns the runs of the search, or nil if it is off. Opening them drops the damaged ones.
+  private func openRuns() async throws -> TermIndex? {
+    let old: TermIndex? = progress.withLock { $0.runs }
+    if let old, !old.isDamaged { return old }
+    await closeRuns()
+    let storage = DerivedFileDirectory(
+      PosixFileSystem(), .terms, dataDirectory: directory,
+      reserveByteCount: node.status().disk.reserveByteCount
+    ) { [logger] note in
+      guard case .failed(let problem) = note else { return }
+      logger.warning("the search index cannot merge its runs", metadata: ["reason": "\(problem)"])
+    }
+    let runs: TermIndex? = try await node.readFiles(for: .longRead) { [self] _ in
+      if terms.isOn { return try TermIndex(in: storage, settings: terms.mark, mark: mark) }
+      for events in storage.ranges() { storage.remove(events) }
+      return nil
+    }
+    if old != nil || runs?.hasDroppedRuns == true {
+      logger.warning(
+        """
+        a part of the search index is missing or corrupted, or belongs to another history, release \
+        or setting; it is rebuilt
+        """)
+    }
+    progress.withLock { $0.runs = runs }
+    return runs
+  }
+
+  /// Saves the open run if that is possible, so that its events need not be read again.
+  private func closeRuns() async {
+    let runs: TermIndex? = progress.withLock {
+      $0.search.ready = nil
+      return $0.runs.take()
+    }
+    guard let runs else { return }
+    // A new task, because the pool runs nothing for one that is cancelled.
+    await Task {
+      try? await seal(runs)
+      try? await writers.runBelowPayments { runs.close() }
+    }.value
+  }
+
+  private func seal(_ runs: TermIndex) async throws {
+    let needed: UInt64 = keptByteCount + UInt64(runs.sealByteCountMax)
+    try await writers.runBelowPayments { [directory] in
+      guard PosixFileSystem().freeByteCount(directory) ?? .max >= needed else {
+        throw FullDiskError()
+      }
+      try runs.seal()
+    }
+  }
+
+  private typealias WindowAhead = (start: EventSequence, task: Task<IndexWindow, any Error>)
+
   /// Returns the next window of the log, or nil if there is no further event. `ahead` reads the one
   /// after it meanwhile. So the log itself is the index's queue, and two windows are in memory at
   /// most.
-  private func next(
-    after: EventSequence, through end: AppliedEnd, _ ahead: inout Task<IndexWindow, any Error>?
-  ) async throws -> IndexWindow? {
+  private func next(for indexer: Indexer, through end: AppliedEnd, _ ahead: inout WindowAhead?)
+    async throws -> IndexWindow?
+  {
+    let after: EventSequence = indexer.end
     guard after < end.sequence else { return nil }
     func read(after sequence: EventSequence) -> Task<IndexWindow, any Error> {
-      Task { try await IndexWindow.read(after: sequence, through: end, terms: terms, from: node) }
+      Task { [limit = indexer.limit(after: sequence)] in
+        try await IndexWindow.read(
+          after: sequence, limit: limit, through: end, terms: terms, from: node)
+      }
     }
-    let window: IndexWindow = try await (ahead.take() ?? read(after: after)).value
+    // The runs skip the events of a run that was waiting behind a gap.
+    let prepared: Task<IndexWindow, any Error>? = ahead.take().flatMap {
+      $0.start == after ? $0.task : nil
+    }
+    let window: IndexWindow = try await (prepared ?? read(after: after)).value
     guard window.end > after else { return nil }
-    if window.end < end.sequence { ahead = read(after: window.end) }
+    if window.end < end.sequence { ahead = (window.end, read(after: window.end)) }
     return window
   }
 
@@ -255,118 +313,5 @@ package final class BookIndex: Sendable {
       try await take(window.events(after: after, through: last))
       after = window.end.sequence
     }
-  }
-}
-
-// MARK: - Reading
-
-extension BookIndex {
-  /// Waits until the store has all that this node has applied, and returns the last of those
-  /// events. Throws if that takes too long.
-  func awaitApplied() async throws(HTTPProblem) -> EventSequence {
-    try await wait(for: appliedSequence())
-  }
-
-  /// Returns the annotations of an operation, or nil if the index cannot respond soon. The store
-  /// only has to include `lastAnnotation`, which it usually does without a new commit.
-  func annotations(of operation: EventSequence, through lastAnnotation: EventSequence) async
-    -> StoredAnnotations?
-  {
-    let now: Progress = progress.withLock { $0 }
-    let isFarBehind: Bool = now.reached.rawValue + Self.shortLagCountMax < lastAnnotation.rawValue
-    guard now.failure == nil, !isFarBehind, (try? await wait(for: lastAnnotation)) != nil else {
-      return nil
-    }
-    do {
-      return try await lookupPool.runIfActive { [self] in
-        guard !isStopping, case let store = try StoreSnapshot(path),
-          store.state.sequence >= lastAnnotation
-        else { return nil }
-        return try store.annotations(of: operation)
-      }
-    } catch {
-      noteFailedRead(error)
-      return nil
-    }
-  }
-
-  private func noteFailedRead(_ error: any Error) {
-    if StoreDamage.isShown(by: error) { progress.withLock { $0.isDamaged = true } }
-    wakings.continuation.yield()
-  }
-
-  private func wait(for wanted: EventSequence) async throws(HTTPProblem) -> EventSequence {
-    let deadline: ContinuousClock.Instant = .now + Self.readTimeout
-    while true {
-      let now = progress.withLock { progress in
-        // Later reads must not put off the commit that an earlier one waits for.
-        if progress.wanted <= progress.committed ?? .zero { progress.wanted = wanted }
-        return progress
-      }
-      // After a restart the store may be ahead of the ledger, whose entries a read needs too.
-      guard now.committed ?? .zero <= node.publishedEnd().sequence else { throw building(wanted) }
-      if let committed = now.committed, committed >= wanted, !now.isDamaged { return wanted }
-      wakings.continuation.yield()
-      let pause: Duration = max(.milliseconds(1), (Self.readTimeout - (deadline - .now)) / 8)
-      guard .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
-        throw building(wanted)
-      }
-    }
-  }
-
-  /// Returns the store as it is now. It holds two file descriptors, so only a read with a turn in
-  /// the ``ReadBudget`` may have one. `wanted` is the result of ``awaitApplied()``.
-  func snapshot(including wanted: EventSequence) async throws(HTTPProblem) -> StoreSnapshot {
-    let now: Progress = progress.withLock { $0 }
-    guard let committed = now.committed, committed >= wanted else { throw building(wanted) }
-    let snapshot = try await read(nil) { [path] in try StoreSnapshot(path) }
-    progress.withLock {
-      $0.snapshots = $0.snapshots.filter { $0.store != nil } + [OpenSnapshot(store: snapshot)]
-    }
-    guard snapshot.state.sequence >= now.written else { throw building(wanted) }
-    snapshot.state.sequence = max(snapshot.state.sequence, committed)
-    return snapshot
-  }
-
-  private func appliedSequence() async throws(HTTPProblem) -> EventSequence {
-    do { return try await node.appliedEnd().sequence } catch { throw HTTPProblem(error) }
-  }
-
-  /// Runs a read of the store on one of the index's threads. It ends early if the task is
-  /// cancelled.
-  func read<Value: Sendable>(
-    _ store: StoreSnapshot?, _ body: @escaping @Sendable () throws -> Value
-  )
-    async throws(HTTPProblem) -> Value
-  {
-    do {
-      return try await withTaskCancellationHandler {
-        try await readers.runBelowPayments { [self] in
-          guard !isStopping else { throw CancellationError() }
-          return try body()
-        }
-      } onCancel: {
-        store?.interrupt()
-      }
-    } catch {
-      // SQLite may report an interrupted statement as damage.
-      guard !Task.isCancelled, !isStopping else { throw HTTPProblem(ReadProblem.stopping) }
-      noteFailedRead(error)
-      throw building(node.publishedEnd().sequence)
-    }
-  }
-
-  private func building(_ wanted: EventSequence) -> HTTPProblem {
-    let now = progress.withLock { $0 }
-    let reached = now.isDamaged ? .zero : min(now.reached, wanted)
-    var problem = HTTPProblem(
-      503, "index_building",
-      "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
-        + (now.reached > node.publishedEnd().sequence ? ", but the node is still catching up" : "")
-        + (now.failure == nil ? "" : ", and indexing has stalled: the node's log says why")
-        + "; retry, or try another node",
-      retryAfterSeconds: 1)
-    problem.progress = [reached.rawValue, wanted.rawValue]
-    return problem
   }
 }

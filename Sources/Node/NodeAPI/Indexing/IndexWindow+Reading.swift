@@ -11,11 +11,11 @@ extension IndexWindow {
 
   /// Reads the window that follows an event. It is empty if the log's files have nothing more.
   static func read(
-    after: EventSequence, through last: AppliedEnd, terms: IndexedTerms,
+    after: EventSequence, limit: EventSequence, through last: AppliedEnd, terms: IndexedTerms,
     from node: some FeedResource
   ) async throws(ReadProblem) -> IndexWindow {
     var window: IndexWindow = try await node.readFiles(for: .longRead) { _ in
-      var window = IndexWindow(after: after, terms: terms)
+      var window = IndexWindow(after: after, limit: limit, terms: terms)
       for batch in try node.batches(from: after.next, through: last, byteCount: byteCount)
       where batch.header.count > 0 {
         window.mark = EventPosition.mark(of: batch.header.hash)

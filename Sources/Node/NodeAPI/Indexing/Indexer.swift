@@ -5,8 +5,10 @@ import Bytes
 import Ledger
 import NIOPosix
 import Synchronization
+import TermIndex
 
-/// Adds windows of the log to the store, while the node serves and in a rebuild alike.
+/// Adds windows of the log to the store and to the runs of the search, while the node serves and in
+/// a rebuild alike. Each of the two has its own position, and takes only the events that it lacks.
 ///
 /// Its owner makes one call at a time, as ``StoreWriter`` requires.
 final class Indexer: Sendable {
@@ -14,26 +16,58 @@ final class Indexer: Sendable {
   private static let originalCountMax: Int = 512
 
   private let store: StoreWriter
+  /// Nil if the search is off.
+  private let runs: TermIndex?
   private let terms: IndexedTerms
   private let node: any FeedResource
   private let thread: NIOThreadPool
   private let holds: Mutex<RecentHolds> = Mutex(RecentHolds())
 
-  init(_ store: StoreWriter, terms: IndexedTerms, node: any FeedResource, thread: NIOThreadPool) {
+  init(
+    _ store: StoreWriter, runs: TermIndex?, terms: IndexedTerms, node: any FeedResource,
+    thread: NIOThreadPool
+  ) {
     self.store = store
+    self.runs = runs
     self.terms = terms
     self.node = node
     self.thread = thread
   }
 
-  func add(_ window: IndexWindow) async throws {
-    try await addSums(of: window)
-    if terms.isOn { try await addTerms(of: window) }
+  /// The last event that both the store and the runs have.
+  var end: EventSequence { min(store.state.sequence, runs?.end ?? store.state.sequence) }
+
+  /// Returns where a window after an event must end at the latest, so that it is wholly new or
+  /// wholly known to the store, and to the runs.
+  func limit(after sequence: EventSequence) -> EventSequence {
+    [store.state.sequence, runs?.end, runs?.limit(after: sequence)].compactMap(\.self)
+      .filter { $0 > sequence }.min() ?? EventSequence(.max)
+  }
+
+  /// Adds the window that follows ``end``. Returns whether the store has something new to commit.
+  func add(_ window: IndexWindow) async throws -> Bool {
+    precondition(window.start == end && window.end <= limit(after: end), "the window follows")
+    let named: [NamedEntry] = try await namedSteps(of: window)
+    let isNewToStore: Bool = window.start == store.state.sequence
+    let runs: TermIndex? = window.start == runs?.end ? runs : nil
+    let inherited: [[UInt64]?] = runs == nil ? [] : try await inheritedTexts(in: window)
+    try await thread.runBelowPayments { [store] in
+      store.add(named: named)
+      try runs?.add(
+        store.terms(of: window, inherited: inherited),
+        through: IndexPosition(window.end, mark: window.mark))
+      guard isNewToStore else { return }
+      try store.addSums(of: window, from: nil)
+      try store.addAnnotations(of: window)
+      try store.addLabels(of: window)
+    }
+    guard isNewToStore else { return false }
     let old: BookCalendar = store.state.calendar
     window.update(&store.state.calendar)
     if store.state.calendar.zone != old.zone { try await redate(from: old, at: window.end) }
     store.state.sequence = window.end
     store.state.mark = window.mark
+    return window.hasChanges
   }
 
   /// Moves the events of the days that were open, after the offsets have changed at an event.
@@ -47,43 +81,32 @@ final class Indexer: Sendable {
     guard var after = events.map({ EventSequence($0.lowerBound.rawValue - 1) }) else { return }
     while after < sequence {
       let window: IndexWindow = try await IndexWindow.read(
-        after: after, through: node.publishedEnd(), terms: terms, from: node)
+        after: after, limit: sequence, through: node.publishedEnd(), terms: terms, from: node)
       guard window.end > after else { throw ReadProblem.busy(retryAfterSeconds: 1) }
-      precondition(window.end <= sequence, "a window ends where the calendar changes")
-      try await addSums(of: window, from: old)
+      let named: [NamedEntry] = try await namedSteps(of: window)
+      try await thread.runBelowPayments { [store] in
+        store.add(named: named)
+        try store.addSums(of: window, from: old)
+      }
       after = window.end
     }
   }
 
-  /// Adds the sums and the annotations. With `old`, it only moves the operations from their days in
-  /// that calendar.
-  private func addSums(of window: IndexWindow, from old: BookCalendar? = nil) async throws {
-    guard window.firstOperation != nil else { return }
+  /// Returns the steps whose accounts the store does not know, with their names.
+  private func namedSteps(of window: IndexWindow) async throws -> [NamedEntry] {
+    guard window.firstOperation != nil else { return [] }
     let unnamed: [Entry] = try await thread.runBelowPayments { [store] in
       try store.unnamedSteps(of: window)
     }
-    let named: [NamedEntry] =
-      unnamed.isEmpty
-      ? []
-      : try await node.withLedger(isLong: unnamed.count > 64) { ledger in
-        unnamed.compactMap { ledger.named($0) }
-      }
-    try await thread.runBelowPayments { [store] in
-      try store.addSums(of: window, named: named, from: old)
-      if old == nil { try store.addAnnotations(of: window) }
-    }
-  }
-
-  private func addTerms(of window: IndexWindow) async throws {
-    guard window.firstOperation != nil else { return }
-    let inherited: [[UInt64]?] = try await inheritedTexts(in: window)
-    try await thread.runBelowPayments { [store] in
-      try store.addTerms(of: window, inherited: inherited)
+    guard !unnamed.isEmpty else { return [] }
+    return try await node.withLedger(isLong: unnamed.count > 64) { ledger in
+      unnamed.compactMap { ledger.named($0) }
     }
   }
 
   /// For each leg, the hashes of the texts that it takes from the referenced hold or payment.
   private func inheritedTexts(in window: IndexWindow) async throws -> [[UInt64]?] {
+    guard window.firstOperation != nil else { return [] }
     var texts: [[UInt64]?] = try await thread.runBelowPayments {
       self.holds.withLock { $0.texts(in: window) }
     }

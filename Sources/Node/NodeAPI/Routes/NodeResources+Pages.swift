@@ -43,11 +43,11 @@ extension NodeResources {
   /// Responds with a page from a snapshot of the index. No turn is taken while the index catches
   /// up.
   func indexedPage(
-    _ read: (StoreSnapshot) async throws(HTTPProblem) -> PageText
+    of part: IndexPart, _ read: (StoreSnapshot) async throws(HTTPProblem) -> PageText
   ) async throws(HTTPProblem) -> HTTPAnswer {
-    let wanted = try await index.awaitApplied()
+    let wanted = try await index.awaitApplied(in: part)
     return try await page { () async throws(HTTPProblem) in
-      try await read(index.snapshot(including: wanted))
+      try await read(index.snapshot(of: part, including: wanted))
     }
   }
 
@@ -55,9 +55,9 @@ extension NodeResources {
   func withIndex<Value>(
     _ read: (StoreSnapshot) async throws(HTTPProblem) -> Value
   ) async throws(HTTPProblem) -> Value {
-    let wanted = try await index.awaitApplied()
+    let wanted = try await index.awaitApplied(in: .books)
     return try await budget.run(in: .page) { () async throws(HTTPProblem) in
-      try await read(index.snapshot(including: wanted))
+      try await read(index.snapshot(of: .books, including: wanted))
     }
   }
 }

@@ -70,7 +70,7 @@ struct AccountSearch: Sendable {
       }
     }
     guard pairs.isEmpty else {
-      return try await node.indexedPage { store async throws(HTTPProblem) in
+      return try await node.indexedPage(of: .search) { store async throws(HTTPProblem) in
         written(try await findByMetadata(node, store))
       }
     }

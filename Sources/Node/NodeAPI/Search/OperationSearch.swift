@@ -15,7 +15,7 @@ extension Endpoint {
       let currency = request.query["currency"] == nil ? nil : try await node.currency(request.query)
       let query = try SearchQuery(request, currency: currency, terms: node.index.terms)
       try await node.confirm(request.query)
-      return try await node.indexedPage { store async throws(HTTPProblem) in
+      return try await node.indexedPage(of: .search) { store async throws(HTTPProblem) in
         try await OperationSearch(
           query: query, party: request.party, node: node, store: store
         ).page()

@@ -338,7 +338,7 @@ package struct NodeRepair<FileSystem: LogFileSystem>: ~Copyable {
       state.isTailSuspect = true
     }
     do throws(FileError) {
-      for kind in DerivedFileKind.allCases {
+      for kind in [DerivedFileKind.ids, .results] {
         let derived = DerivedFileDirectory(files, kind, dataDirectory: directory)
         if !derived.ranges().isEmpty { try derived.removeAll() }
       }
