@@ -135,10 +135,10 @@ def paced(
 
 
 def indexed(port: int, data: Path) -> int:
-    """Bytes of the search index, once it has caught up."""
+    """Bytes of the index's database, once it has caught up."""
     while metric(port, "syncpay_index_lag_events"):
         time.sleep(0.1)
-    request(port, "/v1/operations?account=fees&limit=1")
+    request(port, "/v1/periods")
     # The node has locked its own file.
     copy = shutil.copytree(data / "index", data.parent / f"index-{uuid.uuid4()}")
     with closing(sqlite3.connect(f"{copy}/books.sqlite")) as index:
@@ -155,8 +155,8 @@ def derived(programs: Path, load: Load, per_segment: int) -> list[float]:
     ledger = {"payments_in_memory": max(1000, per_segment * 4 * (load is checkout))}
     with cluster(programs, 1, segment=segment, ledger=ledger) as (ports, data):
         sent, first_index = 0, 0
-        while len(files := sorted(data.glob("results/*.results"))) < 2 or not list(
-            data.glob("ids/*.ids")
+        while len(files := sorted(data.glob("results/*.results"))) < 2 or not all(
+            list(data.glob(pattern)) for pattern in ("ids/*.ids", "index/terms/*.terms")
         ):
             if files and not first_index:
                 sent, first_index = 0, indexed(ports[0], data)
@@ -174,12 +174,13 @@ def derived(programs: Path, load: Load, per_segment: int) -> list[float]:
         # The second segment has accounts that are open already. A footer ends with its length.
         footer = int.from_bytes(sorted(data.glob("log/*"))[1].read_bytes()[-8:-4], "little")
         ids = max(data.glob("ids/*.ids"), key=events)
+        terms = max(data.glob("index/terms/*.terms"), key=events)
         count = events(files[1])
         return [
             footer / count,
             ids.stat().st_size / events(ids),
             files[1].stat().st_size / count,
-            index,
+            index + terms.stat().st_size / events(terms),
         ]
 
 
