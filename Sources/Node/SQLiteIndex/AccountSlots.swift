@@ -1,6 +1,7 @@
 import LedgerRecords
 import Books
 import Glibc
+import Ledger
 
 /// Gives the accounts that the index has met lately small numbers, so that a step needs no name.
 struct AccountSlots {
@@ -64,26 +65,23 @@ struct AccountSlots {
     return keys.count - 1
   }
 
-  /// Returns the slots of a step's sender and receiver, or nil until ``add(_:)`` has named both.
-  func slots(of entry: Entry) -> (Int, Int)? {
-    guard let step = entry.step, let sender = slot(number: step.sender),
-      let receiver = slot(number: step.receiver)
+  /// Returns the slots of a posting's sender and receiver, or nil until both have been added.
+  func slots(of posting: Posting) -> (Int, Int)? {
+    guard let sender = slot(number: posting.sender), let receiver = slot(number: posting.receiver)
     else { return nil }
     return (sender, receiver)
   }
 
-  private func slot(number: Int) -> Int? {
+  func slot(number: Int) -> Int? {
     number < byNumber.count && byNumber[number] >= 0 ? Int(byNumber[number]) : nil
   }
 
-  mutating func add(_ named: NamedEntry) {
-    guard let step = named.entry.step else { return }
-    for (number, key) in [(step.sender, named.sender), (step.receiver, named.receiver)]
-    where slot(number: number) == nil {
-      byNumber += repeatElement(-1, count: max(0, number + 1 - byNumber.count))
-      byNumber[number] = Int32(slot(key.name.indices, in: key.name, key.currency))
-      numbers.append(number)
-    }
+  /// Gives a slot to the account that has a number in the ledger.
+  mutating func add(_ key: AccountKey, number: Int) {
+    guard slot(number: number) == nil else { return }
+    byNumber += repeatElement(-1, count: max(0, number + 1 - byNumber.count))
+    byNumber[number] = Int32(slot(key.name.indices, in: key.name, key.currency))
+    numbers.append(number)
   }
 
   mutating func removeAll() {

@@ -2,11 +2,11 @@ package import LedgerRecords
 package import Books
 package import Bytes
 import HybridTime
-import Ledger
+package import Ledger
 import SegmentLog
 
-/// What the index needs of a range of the log. The records are read in place, and an operation that
-/// moves money becomes a few values of a fixed size.
+/// What the index needs of a range of the log, whether the ledger has handed it over or it was read
+/// from the files. An operation that moves money becomes a few values of a fixed size.
 package struct IndexWindow: Sendable {
   /// A window also ends, even within a batch, when its operations can have made this many steps.
   private static let stepCountMax: Int = 65_536
@@ -40,11 +40,12 @@ package struct IndexWindow: Sendable {
   struct Leg: Sendable {
     enum Role: Sendable {
       case hold(texts: Range<Int>)
-      case reference(endsHold: Bool)
+      /// `id` is a range of one of the ``IndexWindow/batches``.
+      case reference(endsHold: Bool, id: RecordRange, member: UInt8?, batch: Int)
     }
 
-    /// The name of the hold itself, or of the referenced hold or payment.
-    let name: StepName
+    /// The key of the hold itself, or of the referenced hold or payment.
+    let key: StepKey
     let role: Role
 
     var isReference: Bool { if case .reference = role { true } else { false } }
@@ -54,8 +55,8 @@ package struct IndexWindow: Sendable {
   private(set) var batches: [[UInt8]] = []
   private(set) var operations: [Operation] = []
   private(set) var legs: [Leg] = []
-  /// The credit of each step that the ledger made.
-  private(set) var steps: [Entry] = []
+  /// The steps that the ledger made.
+  private(set) var steps: [Posting] = []
   /// The operations that have a leg without entries, by their places in ``operations``.
   private(set) var decoded: [(place: Int, operation: ClientOperation)] = []
   /// For each of the ``indirectEvents``, the hashes of the terms that follow from its accounts.
@@ -84,6 +85,26 @@ package struct IndexWindow: Sendable {
     end = sequence
     self.limit = limit
     hasher = TermHasher(terms)
+  }
+
+  /// Adds consecutive batches from the ledger, as far as the window takes them.
+  package mutating func add(_ all: [DecodedBatch]) throws {
+    var postings: [Posting] = []
+    operations.reserveCapacity(all.reduce(0) { $0 + $1.outcomes.count })
+    for batch in all {
+      let known: Int = operations.count
+      let first: EventSequence = batch.events.lowerBound
+      let takesMore: Bool = try add(batch.records, from: first, decoded: batch)
+      for place in known..<operations.count {
+        let code = batch.outcomes[Int(operations[place].sequence.rawValue - first.rawValue)]
+        let isRejected: Bool = code.isRejection && code != .idReused
+        operations[place].outcome = code == .applied ? .applied : isRejected ? .rejected : .retry
+      }
+      mark = EventPosition.mark(of: batch.hash)
+      postings += batch.postings
+      guard takesMore else { break }
+    }
+    take(postings)
   }
 
   /// The event of the window's first operation.
@@ -121,7 +142,13 @@ package struct IndexWindow: Sendable {
   package var hasChanges: Bool { zone != nil || operations.contains { $0.outcome != .retry } }
 
   /// Returns the name of the hold or the payment that a leg refers to.
-  package func name(ofLeg place: Int) -> StepName { legs[place].name }
+  package func name(ofLeg place: Int) -> StepName {
+    guard case .reference(_, let text, let member, let batch) = legs[place].role,
+      case let records = batches[batch],
+      let id = try? TransactionID(validating: records.span.bytes.extracting(text.range))
+    else { preconditionFailure("the leg has a reference that was decoded") }
+    return StepName(id, member: member.map { Int($0) })
+  }
 
   /// Applies the window's change of the zone or its closing, if it ends with one.
   package func update(_ calendar: inout BookCalendar) {
@@ -131,21 +158,18 @@ package struct IndexWindow: Sendable {
     }
   }
 
-  /// Gives each operation its outcome and its steps. A retry has left nothing in the results.
-  /// `paid` says whether each of the ``plainPayments`` was applied.
+  /// Gives each operation that was read from the log its outcome and its steps. A retry has left
+  /// nothing in the results. `paid` says whether each of the ``plainPayments`` was applied.
   package mutating func decide(
-    paid: [Bool], steps: [Entry], _ outcomes: [(EventSequence, isApplied: Bool)]
+    paid: [Bool], steps: [Posting], _ outcomes: [(EventSequence, isApplied: Bool)]
   ) {
-    self.steps = steps
-    var (step, next, paid) = (0, 0, paid.makeIterator())
+    take(steps)
+    var next: Int = 0
+    var paid = paid.makeIterator()
     for place in operations.indices {
       let sequence: EventSequence = operations[place].sequence
-      while step < steps.count, steps[step].sequence < sequence { step += 1 }
-      let start: Int = step
-      while step < steps.count, steps[step].sequence == sequence { step += 1 }
       while next < outcomes.count, outcomes[next].0 < sequence { next += 1 }
-      operations[place].steps = start..<step
-      if operations[place].plain == nil ? step > start : paid.next() == true {
+      if operations[place].plain == nil ? !operations[place].steps.isEmpty : paid.next() == true {
         operations[place].outcome = .applied
       } else if next < outcomes.count, outcomes[next].0 == sequence {
         operations[place].outcome = outcomes[next].isApplied ? .applied : .rejected
@@ -153,21 +177,46 @@ package struct IndexWindow: Sendable {
     }
   }
 
+  /// Gives each operation its steps. There may be more, of expiries and of events outside the
+  /// window.
+  private mutating func take(_ steps: [Posting]) {
+    self.steps = steps
+    var step: Int = 0
+    for place in operations.indices {
+      let sequence: EventSequence = operations[place].sequence
+      while step < steps.count, steps[step].sequence < sequence { step += 1 }
+      let start: Int = step
+      while step < steps.count, steps[step].sequence == sequence { step += 1 }
+      operations[place].steps = start..<step
+    }
+  }
+
   /// Adds the records of a batch that follow ``end``. Returns whether the window takes more.
-  package mutating func add(_ records: [UInt8], from first: EventSequence) throws -> Bool {
+  /// Without `decoded`, it decodes the operations itself.
+  package mutating func add(
+    _ records: [UInt8], from first: EventSequence, decoded: DecodedBatch? = nil
+  ) throws -> Bool {
     batches.append(records)
     let bytes: RawSpan = records.span.bytes
     var cursor = RecordCursor(bytes)
     var sequence = first
+    var known: IndexingIterator<[DecodedOperation]>? = decoded?.operations.makeIterator()
+    var steps: [OperationStep] = decoded?.steps ?? []
     while let record = try cursor.next(in: bytes) {
       defer { sequence = sequence.next }
+      let kind: EventKind? = record.kind
+      let isEnveloped: Bool = kind != .payment && record.isFromClient
+      let operation: DecodedOperation? = isEnveloped ? known?.next() : nil
       guard sequence > end else { continue }
       end = sequence
-      let kind: EventKind? = record.kind
-      if kind == .payment {
+      if let operation {
+        try add(operation, steps, body: record.body, in: bytes)
+      } else if isEnveloped, let kind {
+        steps.removeAll(keepingCapacity: true)
+        let view = try OperationView(kind, body: record.body, in: bytes) { steps.append($0) }
+        try add(DecodedOperation(view, steps: steps.indices), steps, body: record.body, in: bytes)
+      } else if kind == .payment {
         add(try TransferView(record, in: bytes), in: bytes)
-      } else if let kind, kind.isFromClient {
-        try add(kind, body: record.body, in: bytes)
       } else if kind == .zone {
         zone = try ZoneChange(record.body, in: bytes).zone
       }
@@ -194,47 +243,58 @@ package struct IndexWindow: Sendable {
     stepCount += 1
   }
 
-  private mutating func add(_ kind: EventKind, body: Range<Int>, in bytes: borrowing RawSpan) throws
-  {
-    let firstTerm = hasher.count
-    let firstLeg = legs.count
-    var holds = [(member: UInt8?, texts: Range<Int>)]()
+  private mutating func add(
+    _ operation: DecodedOperation, _ steps: [OperationStep], body: Range<Int>,
+    in bytes: borrowing RawSpan
+  ) throws {
+    let firstTerm: Int = hasher.count
+    let firstLeg: Int = legs.count
+    let batch: Int = batches.count - 1
     var isDecoded = false
     var total: DecimalAmount?
-    let view = try OperationView(kind, body: body, in: bytes) { step in
+    for place in operation.steps {
+      let step: OperationStep = steps[place]
       stepCount += step.countMax
-      guard let type = step.action.moneyKind else { return isDecoded = true }
+      guard let type = step.action.moneyKind else {
+        isDecoded = true
+        continue
+      }
       if step.isForced { hasher.addForce() }
-      if kind == .group { hasher.addType(type, isLeg: true) }
+      if operation.kind == .group { hasher.addType(type, isLeg: true) }
       let texts: Range<Int> = hasher.addTexts(step.reference, step.metadata, in: bytes)
       if step.original.isEmpty {
         let amount: Int128? =
           step.rest == nil ? step.exactUnits : step.total(in: bytes).minorUnits(of: step.currency)
         hasher.addTransfer(step.sender, step.receiver, step.currency, amount: amount, in: bytes)
-        if type == .hold { holds.append((step.member, texts)) }
+        guard type == .hold else { continue }
+        let key = StepKey(operation, member: step.member, in: bytes)
+        legs.append(Leg(key: key, role: .hold(texts: texts)))
       } else {
         if step.rest != nil { total = step.total(in: bytes) }
         hasher.addOriginal(step.original, in: bytes)
-        legs.append(Leg(name: StepName(step, in: bytes), role: .reference(endsHold: step.isFinal)))
+        let member: UInt8? = step.originalMember
+        legs.append(
+          Leg(
+            key: StepKey(id: step.original, member: member, in: bytes),
+            role: .reference(
+              endsHold: step.isFinal, id: step.original, member: member, batch: batch)))
       }
     }
-    for (member, texts) in holds {
-      let name = StepName(view.id(in: bytes), member: member.map { Int($0) })
-      legs.insert(Leg(name: name, role: .hold(texts: texts)), at: firstLeg)
-    }
-    let texts = hasher.addTexts(view.groupTexts.reference, view.groupTexts.metadata, in: bytes)
-    hasher.addType(kind)
-    if let day = view.valueDate { hasher.add(day) }
+    let texts: Range<Int> = hasher.addTexts(
+      operation.groupReference, operation.groupMetadata, in: bytes)
+    hasher.addType(operation.kind)
+    if let day = operation.valueDate { hasher.add(day) }
     if isDecoded {
-      let operation = ClientOperation(view, in: bytes)
-      decoded.append((operations.count, operation))
-      hasher.add(operation)
+      let view = try OperationView(operation.kind, body: body, in: bytes)
+      let whole = ClientOperation(view, in: bytes)
+      decoded.append((operations.count, whole))
+      hasher.add(whole)
     }
     operations.append(
       Operation(
-        sequence: end, time: view.stamp.correctedNanoseconds, valueDate: view.valueDate,
-        batch: batches.count - 1, terms: firstTerm..<hasher.count, legs: firstLeg..<legs.count,
-        groupTexts: texts, total: total))
+        sequence: end, time: operation.time, valueDate: operation.valueDate, batch: batch,
+        terms: firstTerm..<hasher.count, legs: firstLeg..<legs.count, groupTexts: texts,
+        total: total))
   }
 }
 

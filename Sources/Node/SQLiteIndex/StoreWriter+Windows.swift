@@ -8,15 +8,22 @@ package import TermIndex
 extension StoreWriter {
   private static let rejected: UInt64 = SearchTerm.rejected.hash
 
-  /// Returns the steps whose accounts the ledger must name for ``add(named:)``.
-  package func unnamedSteps(of window: IndexWindow) throws -> [Entry] {
+  /// Returns the numbers of the accounts that the ledger must name for ``add(named:)``.
+  package func unnamedAccounts(of window: IndexWindow) throws -> [Int] {
     try makeRoom()
     let accounts: AccountSlots = accounts
-    return window.steps.filter { accounts.slots(of: $0) == nil }
+    var numbers: Set<Int> = []
+    for step in window.steps {
+      if accounts.slot(number: step.sender) == nil { numbers.insert(step.sender) }
+      if accounts.slot(number: step.receiver) == nil { numbers.insert(step.receiver) }
+    }
+    return numbers.sorted()
   }
 
-  /// Takes the accounts of the ``unnamedSteps(of:)``, before a window's sums or terms are made.
-  package func add(named steps: [NamedEntry]) { for step in steps { accounts.add(step) } }
+  /// Takes the ``unnamedAccounts(of:)``, before a window's sums or terms are made.
+  package func add(named all: [(number: Int, key: AccountKey)]) {
+    for (number, key) in all { accounts.add(key, number: number) }
+  }
 
   /// Adds a window's movements to the sums. With `old`, it moves them from their days in that
   /// calendar to their days in the current one.
@@ -67,7 +74,7 @@ extension StoreWriter {
       for leg in one.legs { for hash in inherited[leg] ?? [] { hashes.append(hash) } }
       for place in one.steps {
         guard let (sender, receiver) = slots[place] else { throw DerivedFileProblem.damaged }
-        let step: Entry = window.steps[place]
+        let step: Posting = window.steps[place]
         let seed: UInt64 = seeds[place]
         hashes.append(SearchTerm.hash(amount: step.statedUnits, seed: seed))
         // The records of captures, voids and refunds do not name their accounts.

@@ -201,19 +201,19 @@ package struct RejectionHistory: Sendable {
     return found.reversed()
   }
 
-  /// Returns the same as ``decisions(in:)`` in values of a fixed size: the credit of each step, and
-  /// the outcome of each event that has no steps.
+  /// Returns the same as ``decisions(in:)`` in values of a fixed size: the postings, and the
+  /// outcome of each event that has no steps.
   package mutating func stepsAndOutcomes(in events: ClosedRange<EventSequence>)
-    throws(DerivedFileProblem) -> (steps: [Entry], outcomes: [(EventSequence, isApplied: Bool)])
+    throws(DerivedFileProblem) -> (steps: [Posting], outcomes: [(EventSequence, isApplied: Bool)])
   {
     let rows: [ArraySlice<Entry>] = try history.entries(in: events)
-    var steps = [Entry]()
+    var steps = [Posting]()
     var outcomes = [(EventSequence, isApplied: Bool)]()
     steps.reserveCapacity(rows.reduce(0) { $0 + $1.count })
     for row in rows {
       for entry in row {
-        if entry.step != nil {
-          steps.append(entry)
+        if let posting = Posting(entry) {
+          steps.append(posting)
         } else {
           let code: OutcomeCode? = Rejection(storedWord: Int64(clamping: entry.minorUnits))?.code
           outcomes.append((entry.sequence, code ?? .applied == .applied))

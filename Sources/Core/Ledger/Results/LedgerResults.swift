@@ -33,6 +33,8 @@ struct LedgerResults: ~Copyable {
   var rejectionSums = AccountSums()
   /// The tree of outcomes. It grows also if no results are kept.
   var outcomes = OutcomeTree()
+  /// The postings of the current batch, if it will be handed over.
+  var postings: [Posting]?
   /// The runs of timestamps in the last batch.
   private(set) var lastRuns: [StampRun] = []
 
@@ -86,9 +88,10 @@ struct LedgerResults: ~Copyable {
   mutating func add(_ step: EntryStep?, moved units: Int128, at sequence: EventSequence) {
     rejectionSums.post(.credit, units, step)
     rows.reserve(keyCount: Self.rejectionsKey + 1)
-    rows.add(
-      Entry(sums: rejectionSums, sequence: sequence, minorUnits: units, side: .credit, step: step),
-      key: Self.rejectionsKey)
+    let entry = Entry(
+      sums: rejectionSums, sequence: sequence, minorUnits: units, side: .credit, step: step)
+    rows.add(entry, key: Self.rejectionsKey)
+    if let posting = Posting(entry) { postings?.append(posting) }
   }
 
   /// Notes the times of a batch's operations and expiries. Precondition: its records have been

@@ -35,26 +35,6 @@ struct DecodedEvent: BitwiseCopyable {
   }
 }
 
-/// What the ledger needs of an operation with an envelope, besides its ``DecodedEvent``.
-struct DecodedOperation: BitwiseCopyable {
-  let kind: EventKind
-  /// Its ``OperationScope``; empty if it has none.
-  let scope: RecordRange
-  /// The principal's name; empty if there is none.
-  let principal: RecordRange
-  let valueDate: Day?
-  private let firstStep, stepCount: Int
-
-  init(_ view: OperationView, steps: Range<Int>) {
-    (kind, scope, firstStep, stepCount) = (view.kind, view.scope, steps.lowerBound, steps.count)
-    principal = view.principal
-    valueDate = view.valueDate
-  }
-
-  /// Its indexes in ``LedgerState/decodedSteps``.
-  var steps: Range<Int> { firstStep..<firstStep + stepCount }
-}
-
 /// A step with what the ledger can look up before earlier events have been applied.
 struct DecodedStep: BitwiseCopyable {
   var stated: OperationStep

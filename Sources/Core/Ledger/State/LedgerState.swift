@@ -112,6 +112,9 @@ package struct LedgerState: ~Copyable, Sendable {
   /// A copy of the records of a small batch, with ``UsualPayment/slackByteCount`` further bytes.
   var padded = FlatStorage<UInt8>()
 
+  /// Gets the applied batches of a ledger that keeps results, if it is set.
+  package var queue: DecodedBatchQueue?
+
   /// Collects the search keys of payments.
   var collector = SearchKeyCollector()
 
@@ -236,6 +239,7 @@ package struct LedgerState: ~Copyable, Sendable {
       }
       results.noteTimes(of: batch, records, expiries)
       results.rows.reserve(keyCount: accounts.count + 1)
+      beginPostings()
     }
     beginBatch()
     takeTime(of: batch.stamp)

@@ -184,6 +184,7 @@ package struct AppliedState: ~Copyable {
     outcomes.removeAll(keepingCapacity: true)
     ledger.applyPrepared(
       records: records.span.bytes, outcomes: &outcomes)
+    ledger.handOver(header.context, records: records, outcomes: outcomes)
     if knownTree == nil { addToTree(batch) }
     last = EntryID(index: header.index, term: header.term)
     lastHash = header.hash

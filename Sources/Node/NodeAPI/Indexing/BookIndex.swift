@@ -7,6 +7,7 @@ import DerivedFiles
 import Glibc
 import HostFiles
 import HybridTime
+import Ledger
 package import Logging
 import NIOPosix
 import NodeRuntime
@@ -27,7 +28,11 @@ package final class BookIndex: Sendable {
   /// An index that is more than this many events behind may not use the disk's reserve.
   static let shortLagCountMax: UInt64 = 1 << 20
 
+  /// The memory for batches that the ledger hands over: some 30,000 steps.
+  private static let queueByteCountMax: Int = 16 << 20
+
   let terms: IndexedTerms
+  private let queue: DecodedBatchQueue
   private let directory: String
   let node: any FeedResource & StatusResource
   private let logger: Logger
@@ -47,6 +52,9 @@ package final class BookIndex: Sendable {
     logger: Logger
   ) {
     terms = IndexedTerms(metadataKeys: searchedKeys)
+    queue = DecodedBatchQueue(byteCountMax: Self.queueByteCountMax) { [wakings] in
+      wakings.continuation.yield()
+    }
     directory = dataDirectory + "/index"
     self.node = node
     self.logger = logger
@@ -181,6 +189,7 @@ package final class BookIndex: Sendable {
       let end: AppliedEnd = node.publishedEnd()
       let window: IndexWindow? = try await next(for: indexer, through: end, &ahead)
       if let window, try await indexer.add(window) { hasChanges = true }
+      queue.remove(through: indexer.end)
       let stored: EventSequence = store.state.sequence
       let now: IndexProgress = progress.withLock { $0 }
       guard !now.isDamaged else { throw StoreDamage() }
@@ -197,7 +206,7 @@ package final class BookIndex: Sendable {
       }
       publish(store, indexer, hasChanges: hasChanges)
       if !hasChanges { progress.withLock { $0.failure = nil } }
-      // Events are read once a second, unless they fill windows or a read waits for them.
+      // Events are read once a second, unless they fill the queue or a read waits for them.
       if window == nil || indexer.end >= max(now.books.wanted, now.search.wanted, end.sequence) {
         await wakings.next()
       }
@@ -277,8 +286,7 @@ package final class BookIndex: Sendable {
   private typealias WindowAhead = (start: EventSequence, task: Task<IndexWindow, any Error>)
 
   /// Returns the next window of the log, or nil if there is no further event. `ahead` reads the one
-  /// after it meanwhile. So the log itself is the index's queue, and two windows are in memory at
-  /// most.
+  /// after it meanwhile, so two windows are in memory at most.
   private func next(for indexer: Indexer, through end: AppliedEnd, _ ahead: inout WindowAhead?)
     async throws -> IndexWindow?
   {
@@ -287,7 +295,7 @@ package final class BookIndex: Sendable {
     func read(after sequence: EventSequence) -> Task<IndexWindow, any Error> {
       Task { [limit = indexer.limit(after: sequence)] in
         try await IndexWindow.read(
-          after: sequence, limit: limit, through: end, terms: terms, from: node)
+          after: sequence, limit: limit, through: end, terms: terms, from: node, queue: queue)
       }
     }
     // The runs skip the events of a run that was waiting behind a gap.

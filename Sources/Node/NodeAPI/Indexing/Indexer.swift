@@ -47,7 +47,7 @@ final class Indexer: Sendable {
   /// Adds the window that follows ``end``. Returns whether the store has something new to commit.
   func add(_ window: IndexWindow) async throws -> Bool {
     precondition(window.start == end && window.end <= limit(after: end), "the window follows")
-    let named: [NamedEntry] = try await namedSteps(of: window)
+    let named: NamedAccounts = try await namedAccounts(of: window)
     let isNewToStore: Bool = window.start == store.state.sequence
     let runs: TermIndex? = window.start == runs?.end ? runs : nil
     let inherited: [[UInt64]?] = runs == nil ? [] : try await inheritedTexts(in: window)
@@ -81,9 +81,10 @@ final class Indexer: Sendable {
     guard var after = events.map({ EventSequence($0.lowerBound.rawValue - 1) }) else { return }
     while after < sequence {
       let window: IndexWindow = try await IndexWindow.read(
-        after: after, limit: sequence, through: node.publishedEnd(), terms: terms, from: node)
+        after: after, limit: sequence, through: node.publishedEnd(), terms: terms, from: node,
+        queue: nil)
       guard window.end > after else { throw ReadProblem.busy(retryAfterSeconds: 1) }
-      let named: [NamedEntry] = try await namedSteps(of: window)
+      let named: NamedAccounts = try await namedAccounts(of: window)
       try await thread.runBelowPayments { [store] in
         store.add(named: named)
         try store.addSums(of: window, from: old)
@@ -92,15 +93,17 @@ final class Indexer: Sendable {
     }
   }
 
-  /// Returns the steps whose accounts the store does not know, with their names.
-  private func namedSteps(of window: IndexWindow) async throws -> [NamedEntry] {
+  private typealias NamedAccounts = [(number: Int, key: AccountKey)]
+
+  /// Returns the window's accounts that the store does not know.
+  private func namedAccounts(of window: IndexWindow) async throws -> NamedAccounts {
     guard window.firstOperation != nil else { return [] }
-    let unnamed: [Entry] = try await thread.runBelowPayments { [store] in
-      try store.unnamedSteps(of: window)
+    let unnamed: [Int] = try await thread.runBelowPayments { [store] in
+      try store.unnamedAccounts(of: window)
     }
     guard !unnamed.isEmpty else { return [] }
-    return try await node.withLedger(isLong: unnamed.count > 64) { ledger in
-      unnamed.compactMap { ledger.named($0) }
+    return try await node.withLedger(isLong: unnamed.count > 128) { ledger in
+      unnamed.compactMap { number in ledger.account(numbered: number).map { (number, $0) } }
     }
   }
 
