@@ -35,10 +35,23 @@ enum OperationFuzzing {
   }
 
   static func operation(_ bytes: [UInt8]) -> ClientOperation? {
-    guard let fields = try? OperationFields(json: bytes.span.bytes) else { return nil }
     var rules = PaymentRules.widest
     rules.definedCurrencies.insert(.wideSample)
-    return try? ClientOperation(fields, rules: rules) { TransactionID(high: 1, low: 2) }
+    var parser = OperationParser()
+    do {
+      try parser.read(json: bytes.span.bytes)
+      try parser.check(rules: rules) { TransactionID(high: 1, low: 2) }
+    } catch { return nil }
+    parser.principal = bytes.count.isMultiple(of: 2) ? "shop" : nil
+    var direct = EncodedOperations(reserving: 1, byteCount: 0)
+    direct.append(parser)
+    var records: ([SubmittedRecords], [SubmittedRecords]) = ([], [])
+    direct.submit(0, to: &records.0)
+    records.1.append(parser.operation)
+    precondition(records.0 == records.1, "the parser writes the record of its operation")
+    precondition(parser.summary == OperationSummary(of: parser.content), "its summary agrees")
+    parser.principal = nil
+    return parser.operation
   }
 
   private static func text(of operation: ClientOperation) -> [UInt8] {

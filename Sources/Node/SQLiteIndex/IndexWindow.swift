@@ -302,12 +302,7 @@ extension OperationStep.Action {
   /// The type of a leg that makes entries, or nil for the others.
   fileprivate var moneyKind: EventKind? {
     switch self {
-    case .pay: .detailedPayment
-    case .hold: .hold
-    case .capture: .capture
-    case .adjustHold: .adjustHold
-    case .void: .void
-    case .refund: .refund
+    case .pay, .hold, .capture, .adjustHold, .void, .refund: kind
     case .openAccount, .changeAccount, .defineCurrency, .check, .closePeriod, .annotate: nil
     }
   }

@@ -27,8 +27,9 @@ struct TestLog {
   /// Appends a hold of one dollar from a to b.
   func hold(_ term: UInt64, commit: UInt64) throws -> TestLog {
     let text = Array(#"{"type":"hold","sender":"a","receiver":"b","amount":1}"#.utf8)
-    let fields = try OperationFields(json: text.span.bytes)
-    let hold = try ClientOperation(fields, rules: PaymentRules()) { TransactionID(high: 1, low: 1) }
+    let hold = try ClientOperation(json: text, rules: PaymentRules()) {
+      TransactionID(high: 1, low: 1)
+    }
     let stamp = Self.cluster.stamp(1, at: TestCluster.start)
     return try appending([.operation(hold, stamp)], term, commit, changesMembers: false)
   }

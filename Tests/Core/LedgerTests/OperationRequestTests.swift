@@ -31,8 +31,7 @@ import Testing
     var json = JSONWriter()
     OperationRequest(first).write(to: &json)
     let bytes = json.bytes
-    let again = try ClientOperation(OperationFields(json: bytes.span.bytes), rules: PaymentRules())
-    {
+    let again = try ClientOperation(json: bytes, rules: PaymentRules()) {
       TransactionID(high: 1, low: 1)
     }
     #expect(again == first && again.fingerprint == first.fingerprint)

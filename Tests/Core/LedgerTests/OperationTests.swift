@@ -11,9 +11,11 @@ func operation(
   _ members: String, id: String = "x", rules: PaymentRules = PaymentRules()
 ) throws(OperationError) -> ClientOperation {
   let bytes = Array("{\(members)}".replacing("'", with: "\"").utf8)
-  var fields = try OperationFields(json: bytes.span.bytes)
-  try fields.add("transaction_id", Array(id.utf8), from: "the test")
-  return try ClientOperation(fields, rules: rules) { TransactionID(high: 1, low: 1) }
+  var parser = OperationParser()
+  try parser.read(json: bytes.span.bytes)
+  try parser.add("transaction_id", Array(id.utf8), from: "the test")
+  try parser.check(rules: rules) { TransactionID(high: 1, low: 1) }
+  return parser.operation
 }
 
 @Suite struct OperationTests {

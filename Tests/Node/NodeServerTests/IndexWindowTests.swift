@@ -100,7 +100,7 @@ import Testing
         #""type":"open_account","account":"c/\#(id % 40)""#,
       ][id < 300 ? 0 : id % 6]
       let json = Array(#"{"transaction_id":"\#(id)",\#(fields)}"#.utf8)
-      try ClientOperation(OperationFields(json: json.span.bytes), rules: PaymentRules()) {
+      try ClientOperation(json: json, rules: PaymentRules()) {
         TransactionID(high: 0, low: 0)
       }.encode(stamp: stamp, into: &writer)
     }

@@ -10,15 +10,14 @@ import Testing
 @Suite struct ReadPurposeTests {
   private func refund(_ number: Int) throws -> ClientOperation {
     let text = Array(#"{"type":"refund","payment":"order-\#(number)"}"#.utf8)
-    return try ClientOperation(OperationFields(json: text.span.bytes), rules: PaymentRules()) {
+    return try ClientOperation(json: text, rules: PaymentRules()) {
       TransactionID(high: 1, low: UInt64(number))
     }
   }
 
   @Test func `a record whose accounts differ from those in the ledger is refused`() throws {
     let text = Array(#"{"type":"payment","sender":"a","receiver":"b","amount":"1"}"#.utf8)
-    let payment = try ClientOperation(OperationFields(json: text.span.bytes), rules: PaymentRules())
-    {
+    let payment = try ClientOperation(json: text, rules: PaymentRules()) {
       TransactionID(high: 1, low: 1)
     }
     var request = OperationRows.Request()

@@ -23,6 +23,17 @@ package struct ClientRecord: Sendable {
     }
   }
 
+  /// Reads the payload of a record that has no stamp yet.
+  init(_ kind: EventKind, payload: Range<Int>, flags: UInt8, in bytes: borrowing RawSpan)
+    throws(DecodeError)
+  {
+    let reader = ByteReader(payload)
+    form =
+      kind == .payment
+      ? .plain(try TransferView(payload: reader, flags: flags, .unset, in: bytes))
+      : .enveloped(try OperationView(kind, payload: reader, flags: flags, .unset, in: bytes))
+  }
+
   /// Returns who sent the operation, or nil if the client was not authenticated.
   package func principal(in bytes: borrowing RawSpan) -> String? {
     let isAbsent: Bool =

@@ -122,16 +122,15 @@ extension [SubmittedRecords] {
   /// The same for any operation.
   package mutating func append(_ operation: ClientOperation) { append(operation.parts) }
 
-  /// The same for the flags and the payload of a plain payment.
-  mutating func append(flags: UInt8, _ payload: borrowing RawSpan) {
-    if last?.hasRoom(for: payload.byteCount) != true { append(SubmittedRecords()) }
-    self[count - 1].append(flags: flags, payload)
+  /// The same for the parts of a record.
+  mutating func append(_ kind: EventKind = .payment, flags: UInt8, _ payload: borrowing RawSpan) {
+    if isEmpty || !self[count - 1].hasRoom(for: payload.byteCount) { append(SubmittedRecords()) }
+    self[count - 1].append(kind, flags: flags, payload)
   }
 
   private mutating func append(_ parts: (kind: EventKind, flags: UInt8, payload: [UInt8])) {
     let payload = parts.payload
-    if last?.hasRoom(for: payload.count) != true { append(SubmittedRecords()) }
-    self[count - 1].append(parts.kind, flags: parts.flags, payload.span.bytes)
+    append(parts.kind, flags: parts.flags, payload.span.bytes)
   }
 }
 

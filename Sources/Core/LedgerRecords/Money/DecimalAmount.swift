@@ -22,14 +22,16 @@ import PlainText
   }
 
   /// Parses the digits of a JSON number.
-  package init(_ text: [UInt8]) throws(AmountProblem) {
-    let scale = -(try Amount.decimalCount(of: text.span.bytes))
+  package init(_ text: [UInt8]) throws(AmountProblem) { try self.init(parsing: text.span.bytes) }
+
+  init(parsing text: borrowing RawSpan) throws(AmountProblem) {
+    let scale = -(try Amount.decimalCount(of: text))
     guard scale >= Self.scales.lowerBound else {
       throw .tooManyDecimals(allowed: -Self.scales.lowerBound)
     }
     let limit = Amount.minorUnitsMax
     guard scale <= Self.scales.upperBound else { throw .overLimit(limit: limit) }
-    digits = try Amount.units(of: text.span.bytes, decimals: -scale, limit: limit)
+    digits = try Amount.units(of: text, decimals: -scale, limit: limit)
     self.scale = Int8(scale)
     guard isPossible else { throw .overLimit(limit: limit) }
   }

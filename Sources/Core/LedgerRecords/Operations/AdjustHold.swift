@@ -37,17 +37,19 @@ extension AdjustHold: MoneyOperation {
   ]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    hold = try StepName("hold", of: fields)
-    amount = try fields.decimalAmount()
-    timeoutSeconds = try HoldOperation.timeout(of: fields)
-    reference = try fields.reference()
-    metadata = try fields.givenMetadata()
-    expected = try ExpectedTotal(fields)
-    isForced = try fields.flag("force") ?? false
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    let hold = try RequestedName("hold", of: fields)
+    let amount: DecimalAmount? = try fields.decimalAmount()
+    let timeoutSeconds: UInt32? = try HoldOperation.timeout(of: fields)
+    try hold.encode(reference: fields.reference(), fields.givenMetadata(), into: &writer)
+    let expected = try ExpectedTotal(fields)
+    let isForced: Bool = try fields.flag("force") ?? false
     guard amount != nil || timeoutSeconds != nil else {
       throw .field("amount", fault: "missing", sentence: "Specify amount, timeout_seconds, or both")
     }
+    encode(amount, timeoutSeconds, expected, isForced: isForced, into: &writer)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
@@ -82,6 +84,13 @@ extension AdjustHold: MoneyOperation {
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(reference: reference, metadata, into: &writer)
+    Self.encode(amount, timeoutSeconds, expected, isForced: isForced, into: &writer)
+  }
+
+  private static func encode(
+    _ amount: DecimalAmount?, _ timeoutSeconds: UInt32?, _ expected: ExpectedTotal?, isForced: Bool,
+    into writer: inout ByteWriter
+  ) {
     let flags: UInt8 = (isForced ? 2 : 0) | (expected == nil ? 0 : 4)
     writer.integer(flags | (amount == nil ? 0 : 1))
     amount?.encode(into: &writer)

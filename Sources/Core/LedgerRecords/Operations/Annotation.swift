@@ -21,7 +21,7 @@ package struct Annotation {
   }
 }
 
-extension Annotation: OperationContent {
+extension Annotation: BuiltOperation {
   package static var kind: EventKind { .annotate }
   package static var name: String { "annotate" }
   package static let fieldNames: [String] = ["operation", "metadata"]
@@ -33,7 +33,7 @@ extension Annotation: OperationContent {
   }
 
   package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    let name = try StepName("operation", of: fields)
+    let name = StepName(try RequestedName("operation", of: fields))
     guard fields.given("metadata") != nil else { throw .missing("metadata") }
     guard let pairs = try fields.givenMetadata() else {
       throw .invalid("metadata", "an object with at least one pair")

@@ -32,14 +32,16 @@ extension CaptureOperation: MoneyOperation {
   ]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    hold = try StepName("hold", of: fields)
-    rest = try RestAmount(fields)
-    if rest == nil { amount = try fields.decimalAmount() }
-    isFinal = try fields.flag("final") ?? true
-    isForced = try fields.flag("force") ?? false
-    reference = try fields.reference()
-    metadata = try fields.givenMetadata()
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    let hold = try RequestedName("hold", of: fields)
+    let rest = try RestAmount(fields)
+    let amount: DecimalAmount? = rest == nil ? try fields.decimalAmount() : nil
+    let isFinal: Bool = try fields.flag("final") ?? true
+    let isForced: Bool = try fields.flag("force") ?? false
+    try hold.encode(reference: fields.reference(), fields.givenMetadata(), into: &writer)
+    encode(amount, rest, isFinal: isFinal, isForced: isForced, into: &writer)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
@@ -67,6 +69,13 @@ extension CaptureOperation: MoneyOperation {
 
   package func encode(into writer: inout ByteWriter) {
     hold.encode(reference: reference, metadata, into: &writer)
+    Self.encode(amount, rest, isFinal: isFinal, isForced: isForced, into: &writer)
+  }
+
+  private static func encode(
+    _ amount: DecimalAmount?, _ rest: RestAmount?, isFinal: Bool, isForced: Bool,
+    into writer: inout ByteWriter
+  ) {
     writer.integer(UInt8(amount != nil ? 1 : rest != nil ? 2 : 0))
     amount?.encode(into: &writer)
     rest?.encode(into: &writer)

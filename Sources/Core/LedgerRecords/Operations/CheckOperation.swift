@@ -44,8 +44,8 @@ extension CheckOperation: EntrylessOperation {
     for field in Self.fields {
       values[field] =
         field == .entryCount
-        ? try fields.integer(field.name, in: 0 ... .max).map { Int128($0) }
-        : try fields.limit(field.name, account.currency)
+        ? try fields.integer(FieldName(field.name), in: 0 ... .max).map { Int128($0) }
+        : try fields.limit(FieldName(field.name), account.currency)
     }
     guard !values.isEmpty else {
       throw .field(

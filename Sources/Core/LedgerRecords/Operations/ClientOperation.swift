@@ -39,16 +39,13 @@ public struct ClientOperation: Hashable, Sendable {
   }
 
   /// Checks a request. Calls `makeID` if it has no id.
-  package init(
-    _ fields: OperationFields, rules: PaymentRules, makeID: () -> TransactionID
-  ) throws(OperationError) {
-    content = try fields.content(
-      of: RequestType.operations, rules: rules)
-    valueDate = try fields.day("value_date", upTo: rules.valueDateMax)
-    let text = try fields.text("transaction_id")
-    let given: TransactionID?
-    do { given = try PaymentDraft.id(text) } catch { throw .payment(error) }
-    id = given ?? makeID()
+  package init(json: [UInt8], rules: PaymentRules, makeID: () -> TransactionID)
+    throws(OperationError)
+  {
+    var parser = OperationParser()
+    try parser.read(json: json.span.bytes)
+    try parser.check(rules: rules, makeID: makeID)
+    self = parser.operation
   }
 
   /// Creates the operation of a plain payment.
@@ -102,17 +99,9 @@ public struct ClientOperation: Hashable, Sendable {
   var parts: (kind: EventKind, flags: UInt8, payload: [UInt8]) {
     if let plainPayment { return (.payment, plainPayment.flags, plainPayment.payload) }
     var writer = ByteWriter(capacity: 160)
-    id.encode(into: &writer)
-    if let principal { ClusterMember.encode(principal, into: &writer) }
-    scope?.encode(into: &writer)
-    valueDate?.encode(into: &writer)
+    let flags: UInt8 = writer.envelope(id, principal: principal, scope, valueDate)
     content.encode(into: &writer)
     assert(writer.count + 5 + Stamp.encodedByteCountMax <= Self.recordByteCountMax)
-    let flags =
-      (id.compactBits == nil ? TransferView.flagTextID : 0)
-      | (principal == nil ? 0 : TransferView.flagPrincipal)
-      | (scope == nil ? 0 : OperationView.flagScope)
-      | (valueDate == nil ? 0 : OperationView.flagDate)
     return (type(of: content).kind, flags, writer.bytes)
   }
 
@@ -214,6 +203,22 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// Hashes the id.
   public func hash(into hasher: inout Hasher) { hasher.combine(id) }
+}
+
+extension ByteWriter {
+  /// Appends the part of an envelope that follows the stamp, and returns the record's flags.
+  mutating func envelope(
+    _ id: TransactionID, principal: String?, _ scope: OperationScope?, _ valueDate: Day?
+  ) -> UInt8 {
+    id.encode(into: &self)
+    if let principal { ClusterMember.encode(principal, into: &self) }
+    scope?.encode(into: &self)
+    valueDate?.encode(into: &self)
+    return (id.compactBits == nil ? TransferView.flagTextID : 0)
+      | (principal == nil ? 0 : TransferView.flagPrincipal)
+      | (scope == nil ? 0 : OperationView.flagScope)
+      | (valueDate == nil ? 0 : OperationView.flagDate)
+  }
 }
 
 /// A logged operation of one type.

@@ -54,21 +54,27 @@ extension GroupOperation: OperationContent {
   package static func == (left: Self, right: Self) -> Bool { left.payload == right.payload }
   package func hash(into hasher: inout Hasher) { hasher.combine(payload) }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
     guard let value = fields.given("operations") else { throw .missing("operations") }
-    guard case .objects(let objects) = value, (1...Self.memberCountMax).contains(objects.count)
-    else { throw .invalid("operations", "an array of 1 to \(Self.memberCountMax) objects") }
-    members = try objects.enumerated().map { place, member throws(OperationError) in
+    guard case .objects(let legs) = value, case let count = legs.count,
+      (1...memberCountMax).contains(count)
+    else { throw .invalid("operations", "an array of 1 to \(memberCountMax) objects") }
+    let start: Int = writer.count
+    // The total comes first in the record, but an error in a leg is reported first.
+    let total = Result { () throws(OperationError) in try fields.decimal("total") }
+    encode(count: count, total: (try? total.get()) ?? nil, into: &writer)
+    for (place, leg) in legs.objects.enumerated() {
       do throws(OperationError) {
-        return try member.content(of: RequestType.members, rules: rules)
+        let type: RequestType = try leg.type(among: RequestType.members)
+        writer.integer(type.kind.rawValue)
+        try leg.write(as: type, rules: rules, into: &writer)
       } catch { throw .member(place, error) }
     }
-    total = try fields.decimal("total")
-    try checkTotal(rules)
-    reference = try fields.reference()
-    metadata = try fields.givenMetadata()
-    // A record is shorter than its JSON.
-    guard fields.byteCount <= Self.byteCountMax / 2 || payload.count <= Self.byteCountMax else {
+    try check(total.get(), of: legs, rules)
+    try encode(reference: fields.reference(), fields.givenMetadata(), into: &writer)
+    guard writer.count - start <= byteCountMax else {
       throw .field(
         "operations", fault: "too_large",
         sentence: "A group may take at most \(Self.byteCountMax) bytes in the log; shorten its "
@@ -78,8 +84,12 @@ extension GroupOperation: OperationContent {
 
   /// Checks that the total and the legs need each other, and that new money stays within the
   /// node's maximum amount. Only the ledger knows the currency of a capture or a refund.
-  private func checkTotal(_ rules: PaymentRules) throws(OperationError) {
-    let shared: [any OperationContent] = members.filter { $0.rest != nil }
+  private static func check(
+    _ total: DecimalAmount?, of legs: OperationFields, _ rules: PaymentRules
+  )
+    throws(OperationError)
+  {
+    let shared: [OperationFields] = legs.objects.filter { $0.word("amount") == "rest" }
     guard let total else {
       guard !shared.isEmpty else { return }
       throw .field(
@@ -89,7 +99,8 @@ extension GroupOperation: OperationContent {
     guard !shared.isEmpty else {
       throw .invalid("total", #"absent unless a leg has the amount "rest""#)
     }
-    for currency in shared.compactMap(\.transfer?.sender.currency) {
+    for leg in shared where leg.given("sender") != nil {
+      let currency: Currency = try leg.currency(rules: rules)
       let limit: Int128 = rules.amountLimit(currency)
       guard total.wholeMinorUnits(of: currency) > limit else { continue }
       throw .amount(
@@ -165,12 +176,22 @@ extension GroupOperation: OperationContent {
   }
 
   package func encode(into writer: inout ByteWriter) {
-    writer.integer(UInt8(members.count) | (total == nil ? 0 : Self.totalFlag))
-    total?.encode(into: &writer)
+    Self.encode(count: members.count, total: total, into: &writer)
     for member in members {
       writer.integer(type(of: member).kind.rawValue)
       member.encode(into: &writer)
     }
+    Self.encode(reference: reference, metadata, into: &writer)
+  }
+
+  private static func encode(count: Int, total: DecimalAmount?, into writer: inout ByteWriter) {
+    writer.integer(UInt8(count) | (total == nil ? 0 : totalFlag))
+    total?.encode(into: &writer)
+  }
+
+  private static func encode(
+    reference: (some RequestText)?, _ metadata: Metadata?, into writer: inout ByteWriter
+  ) {
     writer.optional(reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
   }

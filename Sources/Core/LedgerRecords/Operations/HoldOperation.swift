@@ -34,9 +34,11 @@ extension HoldOperation: MoneyOperation {
   package var reference: [UInt8]? { payment.reference }
   package var asRequested: Self { Self(payment.asRequested, timeoutSeconds: timeoutSeconds) }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    payment = try PaymentOperation(fields, rules: rules)
-    timeoutSeconds = try Self.timeout(of: fields)
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    try PaymentOperation.write(fields, rules: rules, into: &writer)
+    writer.varint(UInt64(try timeout(of: fields) ?? 0))
   }
 
   static func timeout(of fields: OperationFields) throws(OperationError) -> UInt32? {

@@ -15,8 +15,9 @@ package protocol OperationContent: Hashable, Sendable {
   /// Operations that together use every field and form: seeds for fuzzing.
   static var samples: [Self] { get }
 
-  /// Checks a request.
-  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError)
+  /// Checks a request, and appends what ``encode(into:)`` would.
+  static func write(_ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter)
+    throws(OperationError)
   /// Reads what ``encode(into:)`` wrote, and rejects everything else.
   init(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
   /// Reads the record without copying it, and passes each step to `take`.
@@ -136,8 +137,22 @@ extension MoneyOperation {
   }
 }
 
+/// An operation that is rare enough to be built from its request before it is encoded.
+protocol BuiltOperation: OperationContent {
+  /// Checks a request.
+  init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError)
+}
+
+extension BuiltOperation {
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    try Self(fields, rules: rules).encode(into: &writer)
+  }
+}
+
 /// An operation that makes no entries. Its rule decodes the record again.
-protocol EntrylessOperation: OperationContent {
+protocol EntrylessOperation: BuiltOperation {
   static var action: OperationStep.Action { get }
 }
 
@@ -163,7 +178,7 @@ package struct OperationRight: Hashable, Sendable {
 
 extension ByteWriter {
   /// Appends a varint length and the bytes.
-  mutating func text(_ bytes: [UInt8]) {
+  mutating func text(_ bytes: some Collection<UInt8>) {
     varint(UInt64(bytes.count))
     append(contentsOf: bytes)
   }

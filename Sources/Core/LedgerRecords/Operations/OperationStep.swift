@@ -7,6 +7,24 @@ import Bytes
   @usableFromInline package enum Action: Sendable, BitwiseCopyable {
     case pay, hold, capture, void, refund, openAccount, changeAccount, defineCurrency, check
     case closePeriod, adjustHold, annotate
+
+    /// The type of the operation or the leg that has such a step.
+    package var kind: EventKind {
+      switch self {
+      case .pay: .detailedPayment
+      case .hold: .hold
+      case .capture: .capture
+      case .void: .void
+      case .refund: .refund
+      case .openAccount: .openAccount
+      case .changeAccount: .changeAccount
+      case .defineCurrency: .defineCurrency
+      case .check: .check
+      case .closePeriod: .closePeriod
+      case .adjustHold: .adjustHold
+      case .annotate: .annotate
+      }
+    }
   }
 
   /// The amount of a payment or a hold in minor units, which is the maximum if it uses balancing.
@@ -74,6 +92,11 @@ import Bytes
   /// group.
   package var countMax: Int {
     action == .refund && originalMember == nil && !hasAmount ? GroupOperation.memberCountMax : 1
+  }
+
+  /// Whether a payment outside a group, and without a date, has the record of a ``Payment``.
+  var isPlain: Bool {
+    balancing == nil && !isForced && metadata.isEmpty && currency.isNarrow(minorUnits)
   }
 
   /// Whether a capture or a refund states how much it takes.

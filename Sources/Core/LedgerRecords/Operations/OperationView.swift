@@ -128,9 +128,7 @@ private struct StepSurvey {
     lifts = lifts || step.lifts
     if step.rest != nil, kind != .group { isValid = false }
     guard kind == .detailedPayment else { return }
-    let isPlain: Bool =
-      step.balancing == nil && step.metadata.isEmpty && step.currency.isNarrow(step.minorUnits)
-    isValid = (!isPlain || isDated || step.isForced) && step.minorUnits > 0
+    isValid = (!step.isPlain || isDated) && step.minorUnits > 0
   }
 }
 

@@ -108,41 +108,53 @@ extension PaymentOperation: MoneyOperation {
     return requested
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    let balancing = try fields.choice("balancing", of: Balancing.allCases, \.name)
-    let isAll = fields.word("amount") == FieldName("all")
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    let balancing = try fields.choice("balancing", of: allBalancings, \.name)
+    let isAll: Bool = fields.word("amount") == "all"
     guard balancing != nil || !isAll else {
       throw .invalid("amount", "a number; \"all\" needs the field balancing")
     }
-    var amount = fields.given("amount").map { $0.digits ?? [] }
-    let rest: RestAmount? = try RestAmount(fields)
-    let isZero =
+    let amount: OperationFields.Value? = fields.given("amount")
+    let rest = try RestAmount(fields)
+    let isZero: Bool =
       rest != nil
-      || fields.isMember && fields.word("type") == FieldName(Self.name)
-        && amount.map { Amount.isZero($0.span.bytes) } == true
+      || fields.isMember && fields.word("type") == "payment"
+        && amount?.withDigits { Amount.isZero($0.bytes) } == true
+    var transfer: TransferRequest<OperationFields.Text>
+    func checked(amount: OperationFields.Text?) throws(OperationError)
+      -> TransferRequest<OperationFields.Text>
+    {
+      let sender = try fields.rawText("sender")
+      let receiver = try fields.rawText("receiver")
+      let currency = try fields.rawText("currency")
+      let reference = try fields.rawText("reference")
+      do {
+        return try TransferRequest(
+          amount: amount, sender: sender, receiver: receiver, currency: currency,
+          reference: reference, rules: rules)
+      } catch { throw .payment(error) }
+    }
     if isAll || isZero {
-      let currency = try fields.currency(rules: rules)
-      amount = Amount.formatted(
+      let currency: Currency = try fields.currency(rules: rules)
+      let digits: [UInt8] = Amount.formatted(
         minorUnits: isAll ? rules.amountLimit(currency) : 1, exponent: currency.exponent)
+      transfer = try digits.span.withUnsafeBytes(checked)
+      if isZero { transfer.minorUnits = 0 }
+    } else if let amount {
+      transfer = try amount.withDigits(checked)
+    } else {
+      transfer = try checked(amount: nil)
     }
-    let request = PaymentRequest(
-      amount: amount,
-      sender: try fields.text("sender"), receiver: try fields.text("receiver"),
-      currency: try fields.text("currency"), reference: try fields.text("reference"))
-    do throws(PaymentProblem) {
-      self.init(
-        try PaymentDraft(validating: request, rules: rules) { TransactionID(high: 0, low: 0) })
-    } catch {
-      throw .payment(error)
-    }
-    self.balancing = balancing
-    self.isAll = isAll
-    isForced = try fields.flag("force") ?? false
+    let isForced: Bool = try fields.flag("force") ?? false
     guard !isForced || balancing == nil else { throw .invalid("force", "false with balancing") }
-    if isZero { minorUnits = 0 }
-    self.rest = rest
-    metadata = try fields.givenMetadata()
+    encode(
+      transfer, balancing, isForced: isForced, isAll: isAll, rest, try fields.givenMetadata(),
+      into: &writer)
   }
+
+  private static let allBalancings: [Balancing] = Balancing.allCases
 
   static func step(from reader: inout ByteReader, in bytes: borrowing RawSpan) throws(DecodeError)
     -> OperationStep
@@ -189,13 +201,25 @@ extension PaymentOperation: MoneyOperation {
   }
 
   package func encode(into writer: inout ByteWriter) {
-    writer.account(sender)
-    writer.text(receiver.name)
-    writer.varint128(minorUnits)
+    let transfer = TransferRequest(
+      currency: sender.currency, minorUnits: minorUnits, sender: sender.name,
+      receiver: receiver.name, reference: reference)
+    Self.encode(
+      transfer, balancing, isForced: isForced, isAll: isAll, rest, metadata, into: &writer)
+  }
+
+  private static func encode(
+    _ transfer: TransferRequest<some RequestText>, _ balancing: Balancing?, isForced: Bool,
+    isAll: Bool, _ rest: RestAmount?, _ metadata: Metadata?, into writer: inout ByteWriter
+  ) {
+    writer.currency(transfer.currency)
+    writer.text(transfer.sender)
+    writer.text(transfer.receiver)
+    writer.varint128(transfer.minorUnits)
     writer.integer(isForced ? Self.forcedMark : balancing?.rawValue ?? 0)
     writer.integer(rest != nil ? Self.restMark : isAll ? 1 : 0)
     rest?.encode(into: &writer)
-    writer.optional(reference) { $0.text($1) }
+    writer.optional(transfer.reference) { $0.text($1) }
     (metadata ?? Metadata()).encode(into: &writer)
   }
 

@@ -5,16 +5,12 @@
 extension PaymentRules {
   /// Returns the names that an operation changes without a currency, and that may have several.
   /// `fields` is the operation's request.
-  package func doubtfulNames(in operation: ClientOperation, _ fields: OperationFields) -> [[UInt8]]
-  {
-    guard !isUnlimited, operation.members.contains(where: { $0 is ChangeAccount }) else {
-      return []
-    }
+  func doubtfulNames(in content: any OperationContent, _ fields: OperationFields) -> [[UInt8]] {
     var requests: [OperationFields] = [fields]
-    if operation.isGroup, case .objects(let legs)? = fields.given("operations") { requests = legs }
+    if case .objects(let legs)? = fields.given("operations") { requests = Array(legs.objects) }
     var rules: PaymentRules = self
     var names: [[UInt8]] = []
-    for (leg, request) in zip(operation.members, requests) {
+    for (leg, request) in zip(content.members, requests) {
       rules.noteOpenings(of: leg)
       guard let name = (leg as? ChangeAccount)?.account.name, request.given("currency") == nil,
         !rules.namesOfOneCurrency.contains(name)
@@ -25,8 +21,8 @@ extension PaymentRules {
   }
 
   /// Takes into account the currencies that an earlier part of the request gives to names.
-  package mutating func noteOpenings(of content: any OperationContent) {
+  package mutating func noteOpenings(of content: @autoclosure () -> any OperationContent) {
     guard !namesOfOneCurrency.isEmpty else { return }
-    for key in content.accounts where key.currency != .usd { namesOfOneCurrency.remove(key.name) }
+    for key in content().accounts where key.currency != .usd { namesOfOneCurrency.remove(key.name) }
   }
 }

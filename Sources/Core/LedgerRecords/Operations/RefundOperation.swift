@@ -36,13 +36,16 @@ extension RefundOperation: MoneyOperation {
     payment.member == nil && amount == nil && rest == nil ? GroupOperation.memberCountMax : 1
   }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    payment = try StepName("payment", of: fields)
-    rest = try RestAmount(fields)
-    if rest == nil { amount = try fields.decimalAmount() }
-    reference = try fields.reference()
-    metadata = try fields.givenMetadata()
-    isForced = try fields.flag("force") ?? false
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    let payment = try RequestedName("payment", of: fields)
+    let rest = try RestAmount(fields)
+    let amount: DecimalAmount? = rest == nil ? try fields.decimalAmount() : nil
+    let reference: OperationFields.Text? = try fields.reference()
+    payment.encode(reference: nil, try fields.givenMetadata(), into: &writer)
+    let isForced: Bool = try fields.flag("force") ?? false
+    encode(amount, rest, isForced: isForced, reference: reference, into: &writer)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {
@@ -72,6 +75,13 @@ extension RefundOperation: MoneyOperation {
 
   package func encode(into writer: inout ByteWriter) {
     payment.encode(reference: nil, metadata, into: &writer)
+    Self.encode(amount, rest, isForced: isForced, reference: reference, into: &writer)
+  }
+
+  private static func encode(
+    _ amount: DecimalAmount?, _ rest: RestAmount?, isForced: Bool, reference: (some RequestText)?,
+    into writer: inout ByteWriter
+  ) {
     writer.integer(UInt8(amount == nil ? 0 : 1) | (isForced ? 2 : 0) | (rest == nil ? 0 : 4))
     amount?.encode(into: &writer)
     rest?.encode(into: &writer)

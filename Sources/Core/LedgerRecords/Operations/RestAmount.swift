@@ -21,18 +21,18 @@ package enum RestAmount: Hashable, Sendable {
 
   /// Reads a leg's fields. Returns nil if its amount is not `"rest"`.
   init?(_ fields: OperationFields) throws(OperationError) {
-    let cap: OperationFields.Value? = fields.given(Self.capField)
-    guard fields.word("amount") == FieldName(Self.word) else {
+    let cap: OperationFields.Value? = fields.given("amount_max")
+    guard fields.word("amount") == "rest" else {
       guard cap == nil else { throw .invalid(Self.capField, #"absent unless amount is "rest""#) }
       return nil
     }
     guard fields.isMember else {
       throw .invalid("amount", #"a number; "rest" is only for the legs of a group with a total"#)
     }
-    if let digits = cap?.digits, Amount.isZero(digits.span.bytes) {
+    if cap?.withDigits({ Amount.isZero($0.bytes) }) == true {
       self = .nothing
     } else {
-      self = try fields.decimal(Self.capField, least: "0 or more").map(Self.atMost) ?? .whole
+      self = try fields.decimal("amount_max", least: "0 or more").map(Self.atMost) ?? .whole
     }
   }
 

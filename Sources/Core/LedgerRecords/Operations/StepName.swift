@@ -18,15 +18,11 @@ package struct StepName: Hashable, Sendable {
     self.member = member
   }
 
-  /// Reads the id in `field`, and `member`.
-  init(_ field: String, of fields: OperationFields) throws(OperationError) {
-    guard let text = try fields.text(field) else { throw .missing(field) }
-    guard let id = try? TransactionID(validating: text.span.bytes) else {
-      throw .invalid(field, "a transaction id: 1 to 100 visible ASCII characters")
+  init(_ requested: RequestedName) {
+    guard let id = try? TransactionID(validating: requested.id.bytes) else {
+      preconditionFailure("the id was checked")
     }
-    self.id = id
-    member = try fields.integer("member", in: 0...UInt64(GroupOperation.memberCountMax - 1))
-      .map { Int($0) }
+    self.init(id, member: requested.member)
   }
 
   /// Reads a name in place, as the original of a new step.
@@ -61,8 +57,14 @@ package struct StepName: Hashable, Sendable {
   }
 
   func encode(reference: [UInt8]?, _ metadata: Metadata?, into writer: inout ByteWriter) {
+    Self.encode(id.bytes, member: member, reference: reference, metadata, into: &writer)
+  }
+
+  fileprivate static func encode<Text: RequestText>(
+    _ id: Text, member: Int?, reference: Text?, _ metadata: Metadata?, into writer: inout ByteWriter
+  ) {
     let hasTexts = reference != nil || metadata != nil
-    writer.text(id.bytes)
+    writer.text(id)
     writer.integer(UInt8(member.map { $0 + 1 } ?? 0) | (hasTexts ? 0x80 : 0))
     guard hasTexts else { return }
     writer.optional(reference) { $0.text($1) }
@@ -176,4 +178,27 @@ package struct OperationReference: Hashable, Sendable {
   }
 
   package var id: TransactionID { name.id }
+}
+
+/// A ``StepName`` in the bytes of its request.
+struct RequestedName {
+  fileprivate let id: OperationFields.Text
+  fileprivate let member: Int?
+
+  /// Reads the id in `field`, and `member`.
+  init(_ field: FieldName, of fields: OperationFields) throws(OperationError) {
+    guard let id = try fields.rawText(field) else { throw .missing(field.text) }
+    guard (1...TransactionID.textByteCountMax).contains(id.count),
+      TransactionID.isVisibleASCII(0..<id.count, in: id.bytes)
+    else { throw .invalid(field.text, "a transaction id: 1 to 100 visible ASCII characters") }
+    self.id = id
+    member = try fields.integer("member", in: 0...UInt64(GroupOperation.memberCountMax - 1))
+      .map { Int($0) }
+  }
+
+  func encode(
+    reference: OperationFields.Text?, _ metadata: Metadata?, into writer: inout ByteWriter
+  ) {
+    StepName.encode(id, member: member, reference: reference, metadata, into: &writer)
+  }
 }

@@ -20,10 +20,11 @@ extension VoidOperation: MoneyOperation {
   package static let fieldNames = ["hold", "member", "reference", "metadata"]
   package var references: [OperationReference] { [.init(name: hold, mayBePayment: false)] }
 
-  package init(_ fields: OperationFields, rules: PaymentRules) throws(OperationError) {
-    hold = try StepName("hold", of: fields)
-    reference = try fields.reference()
-    metadata = try fields.givenMetadata()
+  package static func write(
+    _ fields: OperationFields, rules: PaymentRules, into writer: inout ByteWriter
+  ) throws(OperationError) {
+    try RequestedName("hold", of: fields)
+      .encode(reference: fields.reference(), fields.givenMetadata(), into: &writer)
   }
 
   init(_ step: OperationStep, in bytes: borrowing RawSpan) {

@@ -25,11 +25,16 @@ public enum NameText {
 
   /// An account name: `bytes` without White_Space at both ends; 1–100 scalars, none forbidden.
   public static func accountName(_ bytes: [UInt8]) throws(NameProblem) -> [UInt8] {
-    if isAccountName(0..<bytes.count, in: bytes.span.bytes) { return bytes }
-    let range = try trimmedRange(bytes.span.bytes)
+    bytes.part(try accountName(in: bytes.span.bytes))
+  }
+
+  /// Returns the range of the same name.
+  static func accountName(in bytes: borrowing RawSpan) throws(NameProblem) -> Range<Int> {
+    if isAccountName(0..<bytes.byteCount, in: bytes) { return 0..<bytes.byteCount }
+    let range = try trimmedRange(bytes)
     guard !range.isEmpty else { throw .empty }
-    try check(range, in: bytes.span.bytes, scalarCountMax: nameScalarCountMax)
-    return range.count == bytes.count ? bytes : Array(bytes[range])
+    try check(range, in: bytes, scalarCountMax: nameScalarCountMax)
+    return range
   }
 
   /// A typed name without White_Space at both ends, as a payment would store it.
@@ -69,10 +74,13 @@ public enum NameText {
   /// A reference, unchanged: at most 200 scalars, none forbidden. Nil if it is empty.
   public static func reference(_ bytes: [UInt8]) throws(NameProblem) -> [UInt8]? {
     guard !bytes.isEmpty else { return nil }
-    if isReference(0..<bytes.count, in: bytes.span.bytes) { return bytes }
-    try check(
-      0..<bytes.count, in: bytes.span.bytes, scalarCountMax: referenceScalarCountMax)
+    try checkReference(bytes.span.bytes)
     return bytes
+  }
+
+  static func checkReference(_ bytes: borrowing RawSpan) throws(NameProblem) {
+    guard !isReference(0..<bytes.byteCount, in: bytes) else { return }
+    try check(0..<bytes.byteCount, in: bytes, scalarCountMax: referenceScalarCountMax)
   }
 
   /// The bytes between the first and the last scalar that is not White_Space.

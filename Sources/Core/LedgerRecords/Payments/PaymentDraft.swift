@@ -73,9 +73,11 @@ public struct PaymentRules: Hashable, Sendable {
   public init() { amountUnitsMax = 1_000_000 }
 
   /// The currency with this code, or USD without a code; nil if there is no such currency.
-  package func currency(_ code: [UInt8]?) -> Currency? {
+  package func currency(_ code: [UInt8]?) -> Currency? { currency(named: code) }
+
+  func currency(named code: (some RequestText)?) -> Currency? {
     guard let code else { return .usd }
-    return (try? Currency(iso4217: code.span.bytes)) ?? definedCurrencies[code: code]
+    return code.withSpan { try? Currency(iso4217: $0) } ?? definedCurrencies[code: code]
   }
 
   /// The limit in minor units of `currency`.
@@ -126,23 +128,26 @@ public struct PaymentDraft: Hashable, Sendable {
   public init(
     validating request: PaymentRequest, rules: PaymentRules, makeID: () -> TransactionID
   ) throws(PaymentProblem) {
-    guard let currency = rules.currency(request.currency) else { throw .currencyUnknown }
-    self.currency = currency
-    guard let digits = request.amount else { throw .missing(.amount) }
-    amountMinorUnits = try Self.amount(
-      digits, currency: currency, limit: rules.amountLimit(currency))
-    sender = try Self.name(request.sender, .sender)
-    receiver = try Self.name(request.receiver, .receiver)
-    guard sender != receiver else { throw .sameAccount }
-    reference = try Self.reference(request.reference)
+    let transfer = try TransferRequest(
+      amount: request.amount, sender: request.sender, receiver: request.receiver,
+      currency: request.currency, reference: request.reference, rules: rules)
+    currency = transfer.currency
+    amountMinorUnits = transfer.minorUnits
+    sender = transfer.sender
+    receiver = transfer.receiver
+    reference = transfer.reference
     let given = try Self.id(request.transactionID)
     id = given ?? makeID()
   }
 
   /// The id that a client gave; nil if it gave none.
-  static func id(_ text: [UInt8]?) throws(PaymentProblem) -> TransactionID? {
+  static func id(_ text: (some RequestText)?) throws(PaymentProblem) -> TransactionID? {
     guard let text else { return nil }
-    do { return try TransactionID(validating: text.span.bytes) } catch {
+    do {
+      return try text.withSpan { bytes throws(TransactionIDProblem) in
+        try TransactionID(validating: bytes)
+      }
+    } catch {
       let scalars = String(decoding: text, as: UTF8.self).unicodeScalars.map(\.value)
       let refused = scalars.first { !(0x21...0x7e).contains($0) }
       throw refused.map { .forbiddenScalar(.transactionID, $0) } ?? .transactionIDInvalid
@@ -162,11 +167,13 @@ public struct PaymentDraft: Hashable, Sendable {
     self.reference = reference
   }
 
-  private static func amount(
-    _ digits: [UInt8], currency: Currency, limit: Int128
+  static func amount(
+    _ digits: some RequestText, currency: Currency, limit: Int128
   ) throws(PaymentProblem) -> Int128 {
     do {
-      return try Amount.minorUnits(of: digits.span.bytes, currency: currency, limit: limit)
+      return try digits.withSpan { bytes throws(AmountProblem) in
+        try Amount.minorUnits(of: bytes, currency: currency, limit: limit)
+      }
     } catch {
       switch error {
       case .notANumber: throw .amountNotANumber
@@ -177,16 +184,21 @@ public struct PaymentDraft: Hashable, Sendable {
     }
   }
 
-  private static func name(
-    _ text: [UInt8]?, _ field: PaymentField
-  ) throws(PaymentProblem) -> [UInt8] {
+  static func name<Text: RequestText>(_ text: Text?, _ field: PaymentField) throws(PaymentProblem)
+    -> Text
+  {
     guard let text else { throw .missing(field) }
-    do { return try NameText.accountName(text) } catch { throw PaymentProblem(error, field) }
+    do { return text.part(try text.withSpan(NameText.accountName(in:))) } catch {
+      throw PaymentProblem(error, field)
+    }
   }
 
-  static func reference(_ text: [UInt8]?) throws(PaymentProblem) -> [UInt8]? {
-    guard let text else { return nil }
-    do { return try NameText.reference(text) } catch { throw PaymentProblem(error, .reference) }
+  static func reference<Text: RequestText>(_ text: Text?) throws(PaymentProblem) -> Text? {
+    guard let text, !text.isEmpty else { return nil }
+    do { try text.withSpan(NameText.checkReference) } catch {
+      throw PaymentProblem(error, .reference)
+    }
+    return text
   }
 }
 

@@ -52,30 +52,42 @@ package struct PaymentsInPlace {
       !bytes.hasEqual(fields.sender, fields.receiver),
       let id = try? TransactionID(validating: bytes.extracting(fields.id))
     else { return nil }
-    var flags = UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
-    if id.compactBits == nil { flags |= TransferView.flagTextID }
-    payload.bytes.removeAll(keepingCapacity: true)
-    payload.varint(UInt64(amount))
-    let letters = currency.letters
-    payload.integer(UInt16(letters.0) | UInt16(letters.1) << 8)
-    payload.integer(letters.2)
-    id.encode(into: &payload)
-    append(fields.sender, in: bytes)
-    append(fields.receiver, in: bytes)
     if let reference = fields.reference {
       guard !reference.isEmpty, NameText.isReference(reference, in: bytes) else { return nil }
-      flags |= TransferView.flagReference
-      append(reference, in: bytes)
     }
+    payload.bytes.removeAll(keepingCapacity: true)
+    var flags: UInt8 = payload.plainPayment(
+      id, amount, currency, between: (fields.sender, fields.receiver),
+      reference: fields.reference, in: bytes)
     if !principal.isEmpty { flags |= TransferView.flagPrincipal }
     payload.append(contentsOf: principal)
     let record = payload.bytes
     submissions.append(flags: flags, record.span.bytes)
     return id
   }
+}
 
-  private mutating func append(_ text: Range<Int>, in bytes: borrowing RawSpan) {
-    payload.varint(UInt64(text.count))
-    bytes.extracting(text).withUnsafeBytes { payload.append(contentsOf: $0) }
+extension ByteWriter {
+  /// Appends the payload of a ``Payment`` up to its principal, and returns its flags. The texts are
+  /// ranges of `bytes`.
+  @inline(__always)
+  mutating func plainPayment(
+    _ id: TransactionID, _ minorUnits: Int128, _ currency: Currency,
+    between names: (sender: Range<Int>, receiver: Range<Int>), reference: Range<Int>?,
+    in bytes: borrowing RawSpan
+  ) -> UInt8 {
+    varint(UInt64(minorUnits))
+    let letters = currency.letters
+    integer(UInt16(letters.0) | UInt16(letters.1) << 8)
+    integer(letters.2)
+    id.encode(into: &self)
+    bytes.withUnsafeBytes { all in
+      text(all.part(names.sender))
+      text(all.part(names.receiver))
+      if let reference { text(all.part(reference)) }
+    }
+    return UInt8(truncatingIfNeeded: currency.exponent) << TransferView.exponentShift
+      | (id.compactBits == nil ? TransferView.flagTextID : 0)
+      | (reference == nil ? 0 : TransferView.flagReference)
   }
 }

@@ -37,7 +37,7 @@ package enum SpendingChange: Hashable, Sendable {
   {
     let name: String = SpendingLimit.fieldName
     let invalid: OperationError = .invalid(name, "null, or " + SpendingLimit.expectation)
-    guard let value = fields[name] else { return nil }
+    guard let value = fields[FieldName(name)] else { return nil }
     if case .null = value { return .one(nil) }
     guard case .object(let inner) = value,
       let limit = try SpendingLimit(inner, of: name, in: currency)
@@ -48,14 +48,14 @@ package enum SpendingChange: Hashable, Sendable {
   private static func list(in fields: OperationFields, _ currency: Currency) throws(OperationError)
     -> SpendingChange?
   {
-    guard let value = fields[listField] else { return nil }
+    guard let value = fields[FieldName(listField)] else { return nil }
     if case .null = value { return .all([]) }
     let invalid: OperationError = .invalid(
       listField,
       "an array with at most one limit for each period, each " + SpendingLimit.expectation)
-    guard case .objects(let objects) = value else { throw invalid }
+    guard case .objects(let array) = value else { throw invalid }
     var limits: [SpendingLimit] = []
-    for object in objects {
+    for object in array.objects {
       guard let limit = try SpendingLimit(object, of: listField, in: currency) else {
         throw invalid
       }

@@ -67,10 +67,10 @@ package struct SpendingLimit: Hashable, Sendable, BitwiseCopyable {
 
   /// Reads an object in a request's field. Returns nil if it is no limit.
   init?(_ object: OperationFields, of field: String, in currency: Currency) throws(OperationError) {
-    guard object.count == (object[Self.restoreField] == nil ? 2 : 3),
+    guard object.count == (object[FieldName(Self.restoreField)] == nil ? 2 : 3),
       let period = try? object.choice("per", of: SpendingPeriod.allCases, \.name),
       let digits = object.given("amount")?.digits,
-      let restores = try? object.flag(Self.restoreField) ?? false
+      let restores = try? object.flag(FieldName(Self.restoreField)) ?? false
     else { return nil }
     let units: Int128
     do { units = try Amount.signedMinorUnits(of: digits, in: currency) } catch {

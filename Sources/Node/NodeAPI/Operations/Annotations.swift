@@ -100,7 +100,6 @@ extension JSONWriter {
 extension ClientOperation {
   /// Whether it, or one of its legs, moves or reserves money.
   var movesMoney: Bool {
-    let kinds: [EventKind] = [.detailedPayment, .hold, .adjustHold, .capture, .refund]
-    return members.contains { kinds.contains(type(of: $0).kind) }
+    OperationSummary(of: content).movesMoney
   }
 }

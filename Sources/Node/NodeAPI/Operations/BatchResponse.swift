@@ -51,7 +51,7 @@ package final class BatchResponse: Sendable {
     for place in 0..<elementCount {
       let next = last.operations.upperBound
       let isRefused = refused.dropFirst(place - next).first?.place == place
-      let count = isRefused ? nil : run.operations[next].content.stepCountMax
+      let count = isRefused ? nil : run.operations.summary(at: next).stepCountMax
       if last.elements.count == Self.partElementCountMax
         || stepCount + (count ?? 0) > Self.partStepCountMax
       {
@@ -133,7 +133,7 @@ package final class BatchResponse: Sendable {
     if run.wantsEntries, case .success(let decided)? = result {
       return answerText.members(of: decided, for: reader, into: &json)
     }
-    let id = run.operations[place].id
+    let id = run.operations.ids[place]
     switch result?.map(KnownOutcome.init) ?? run.outcome(at: place) {
     case .success(let outcome):
       json.members(of: outcome, id: id, unchecked: (try? result?.get())?.unchecked ?? [])

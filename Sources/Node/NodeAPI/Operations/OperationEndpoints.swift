@@ -79,7 +79,7 @@ extension Endpoint {
   }
 
   private typealias OperationList = (
-    operations: [ClientOperation], refused: [BatchResponse.Refused]
+    operations: EncodedOperations, refused: [BatchResponse.Refused]
   )
 
   private static func list(
@@ -88,27 +88,29 @@ extension Endpoint {
     let isDry: Bool = try request.query.isDryRun
     return try request.read { body throws(HTTPProblem) in
       var rules = known
-      var list = OperationList([], [])
+      var parser = OperationParser()
       let ranges = try JSONList.elements(
         body, isLines: request.content == .jsonLines, countMax: countMax)
-      list.operations.reserveCapacity(ranges.count)
+      var list = OperationList(
+        EncodedOperations(reserving: ranges.count, byteCount: body.byteCount), [])
       for (place, range) in ranges.enumerated() {
         let element = body.extracting(range)
         do throws(HTTPProblem) {
           let id = try request.idempotencyKey.id(position: place + 1)
-          let parsed: ParsedOperation = try request.party.operation(
-            element, rules: rules, makeID: node.makeTransactionID
-          ) { fields throws(OperationError) in
-            guard let id, try fields.text("transaction_id") == nil else { return }
-            try fields.add("transaction_id", id, from: "the header Idempotency-Key")
+          try request.party.parse(
+            element, with: &parser, rules: rules, makeID: node.makeTransactionID
+          ) { parser throws(OperationError) in
+            guard let id, try !parser.hasID() else { return }
+            try parser.add("transaction_id", id, from: "the header Idempotency-Key")
           }
-          guard isDry || !parsed.lacksID else { throw .transactionIDMissing }
-          let operation: ClientOperation = parsed.operation
+          guard isDry || !parser.lacksID else { throw .transactionIDMissing }
           // Later elements may use the new currency. If the ledger already has it with other
           // decimals, it rejects them.
-          if let new = operation.content.definedCurrency { rules.definedCurrencies.insert(new) }
-          rules.noteOpenings(of: operation.content)
-          list.operations.append(operation)
+          if parser.summary.has(.defineCurrency), let new = parser.content.definedCurrency {
+            rules.definedCurrencies.insert(new)
+          }
+          rules.noteOpenings(of: parser.content)
+          list.operations.append(parser)
         } catch {
           list.refused.append(
             .init(place: place, problem: error, id: PaymentBody.transactionID(element)))
@@ -131,61 +133,46 @@ extension QueryText {
   }
 }
 
-/// An operation, and whether its request has given the id.
-struct ParsedOperation {
-  let operation: ClientOperation
-  let hasOwnID: Bool
-
-  /// Whether a retry of the request would move or reserve money again.
-  var lacksID: Bool { !hasOwnID && operation.movesMoney }
-}
-
 extension RequestParty {
-  /// Parses an operation of this party, and checks its permissions. `complete` adds the fields that
-  /// are outside the body.
-  func operation(
-    _ body: borrowing RawSpan, rules: PaymentRules, makeID: () -> TransactionID,
-    complete: (inout OperationFields) throws(OperationError) -> Void
-  ) throws(HTTPProblem) -> ParsedOperation {
-    try rules.admittingRetries { (parsed: ParsedOperation) in
-      parsed.hasOwnID ? parsed.operation.id : nil
+  /// Parses an operation of this party, and checks its permissions. The parser then has the
+  /// operation. `complete` adds the fields that are outside the body.
+  func parse(
+    _ body: borrowing RawSpan, with parser: inout OperationParser, rules: PaymentRules,
+    makeID: () -> TransactionID, complete: (inout OperationParser) throws(OperationError) -> Void
+  ) throws(HTTPProblem) {
+    do throws(OperationError) {
+      try parser.read(json: body)
+      try complete(&parser)
+    } catch {
+      throw HTTPProblem(error)
+    }
+    try rules.admittingRetries { _ in
+      parser.hasOwnID ? parser.id : nil
     } _: { rules throws(HTTPProblem) in
-      let operation: ClientOperation
-      let doubtful: [[UInt8]]
-      var hasOwnID = true
-      do throws(OperationError) {
-        var fields = try OperationFields(json: body)
-        try complete(&fields)
-        operation = try ClientOperation(fields, rules: rules) {
-          hasOwnID = false
-          return makeID()
-        }
-        doubtful = rules.doubtfulNames(in: operation, fields)
-      } catch {
+      do throws(OperationError) { try parser.check(rules: rules, makeID: makeID) } catch {
         throw HTTPProblem(error)
       }
-      let parsed = ParsedOperation(operation: try authorized(operation), hasOwnID: hasOwnID)
+      try authorize(&parser)
+      let doubtful: [[UInt8]] = parser.doubtfulNames(under: rules)
       guard doubtful.isEmpty else { throw .currencyMissing(doubtful) }
-      return parsed
     }
   }
 
-  private func authorized(_ given: ClientOperation) throws(HTTPProblem) -> ClientOperation {
-    var operation = given
-    guard mayAdminister || operation.content.closing == nil else { throw .administrationElsewhere }
-    guard !isLocal || !operation.movesMoney else { throw .paymentsElsewhere }
+  private func authorize(_ parser: inout OperationParser) throws(HTTPProblem) {
+    guard mayAdminister || !parser.summary.has(.closePeriod) else { throw .administrationElsewhere }
+    guard !isLocal || !parser.summary.movesMoney else { throw .paymentsElsewhere }
     // Without a principal there are no rules.
-    guard principal != nil else { return operation }
-    for right in operation.content.rights { try require(right) }
-    if operation.members.contains(where: { $0.isForced }) { try require(.force) }
-    operation.principal = principal
-    if operation.content.annotation != nil {
-      operation.scope = try annotationScope()
-    } else if let reference = operation.content.references.first {
-      operation.scope = try scope(
-        mayCapture: !reference.mayBePayment, isAdjustment: operation.content is AdjustHold)
+    guard principal != nil else { return }
+    let content: any OperationContent = parser.content
+    for right in content.rights { try require(right) }
+    if content.members.contains(where: { $0.isForced }) { try require(.force) }
+    parser.principal = principal
+    if content.annotation != nil {
+      parser.scope = try annotationScope()
+    } else if let reference = content.references.first {
+      parser.scope = try scope(
+        mayCapture: !reference.mayBePayment, isAdjustment: content is AdjustHold)
     }
-    return operation
   }
 }
 

@@ -11,7 +11,7 @@ final class OperationRun: Sendable {
   typealias Outcome = Result<DecidedOperation, HTTPProblem>
 
   let node: NodeResources
-  let operations: [ClientOperation]
+  let operations: EncodedOperations
   /// The submission, which has a result for each operation unless this is a dry run.
   private let submitted: SubmissionAnswer
   private let dry: DryRun?
@@ -22,7 +22,7 @@ final class OperationRun: Sendable {
   let needsResults: Bool
 
   fileprivate init(
-    _ operations: [ClientOperation], submitted: SubmissionAnswer = SubmissionAnswer(results: []),
+    _ operations: EncodedOperations, submitted: SubmissionAnswer = SubmissionAnswer(results: []),
     dry: DryRun? = nil, wantsEntries: Bool, for party: RequestParty, _ node: NodeResources
   ) {
     self.operations = operations
@@ -31,7 +31,7 @@ final class OperationRun: Sendable {
     self.node = node
     self.wantsEntries = wantsEntries
     self.party = party
-    needsResults = wantsEntries || dry != nil || operations.contains { $0.scope != nil }
+    needsResults = wantsEntries || dry != nil || operations.hasScope
   }
 
   /// Whether the run is a dry run. Its results must be read in order, each once.
@@ -41,16 +41,17 @@ final class OperationRun: Sendable {
   /// refund of a few bytes can return a whole group.
   var isLong: Bool {
     operations.count > ShortRequest.stepCountMax
-      || operations.reduce(0) { $0 + $1.content.stepCountMax } > ShortRequest.stepCountMax
+      || operations.indices.reduce(0) { $0 + operations.summary(at: $1).stepCountMax }
+        > ShortRequest.stepCountMax
   }
 
   /// Returns the results of some operations, as their client may see them.
   func results(_ part: Range<Int>) async -> [Outcome] {
-    let requests = operations[part]
+    let requests = ArraySlice(operations[part])
     do throws(HTTPProblem) {
       let results =
         if let dry { try await dry.next(requests, wantsEntries: wantsEntries, node) } else {
-          try await decided(part)
+          try await decided(requests, at: part)
         }
       let shown = try await node.concealingForeignOriginals(in: results, from: requests)
       let isRejected = shown.contains { (try? $0.get().rejection) != nil }
@@ -61,15 +62,17 @@ final class OperationRun: Sendable {
       guard !isDry else { return requests.map { _ in .failure(error) } }
       // The operations are in the log, so the client must not mistake this error for a refusal.
       return part.map { place in
-        outcome(at: place).flatMap { _ in .failure(.operationInDoubt(operations[place].id)) }
+        outcome(at: place).flatMap { _ in .failure(.operationInDoubt(operations.ids[place])) }
       }
     }
   }
 
   /// Returns the operations' results. Files are read only for retries, and for the entries of a
   /// very long batch request.
-  private func decided(_ part: Range<Int>) async throws(HTTPProblem) -> [Outcome] {
-    var (outcomes, unread) = decidedInMemory(part)
+  private func decided(_ requests: ArraySlice<ClientOperation>, at part: Range<Int>)
+    async throws(HTTPProblem) -> [Outcome]
+  {
+    var (outcomes, unread) = decidedInMemory(requests, at: part)
     for (waiting, decided) in zip(unread, try await node.decided(unread.map(\.known))) {
       outcomes[waiting.place] = .success(decided)
     }
@@ -77,18 +80,20 @@ final class OperationRun: Sendable {
   }
 
   /// Returns the results as far as the submission has them, and those that must be read from files.
-  fileprivate func decidedInMemory(_ part: Range<Int>) -> (
-    outcomes: [Outcome], unread: [(place: Int, known: KnownOutcome)]
-  ) {
+  fileprivate func decidedInMemory(_ requests: ArraySlice<ClientOperation>, at part: Range<Int>)
+    -> (
+      outcomes: [Outcome], unread: [(place: Int, known: KnownOutcome)]
+    )
+  {
     var unread: [(place: Int, known: KnownOutcome)] = []
-    let outcomes: [Outcome] = part.map { place in
+    let outcomes: [Outcome] = zip(part, requests).map { place, request in
       outcome(at: place).map { known in
-        var decided = DecidedOperation(operations[place], known)
+        var decided = DecidedOperation(request, known)
         if let decision = decision(of: known) {
           decided.place = DecidedOperation.Place(index: decision.index, stamp: decision.stamp)
           decided.outcome = .init(decision.rejection)
           decided.entries = decision.entries
-        } else if wantsEntries || known.isDuplicate && operations[place].scope != nil {
+        } else if wantsEntries || known.isDuplicate && request.scope != nil {
           unread.append((place - part.lowerBound, known))
         }
         return decided
@@ -114,7 +119,7 @@ final class OperationRun: Sendable {
     case .rejected(let code, let sequence, let isRepeated):
       .success(KnownOutcome(sequence: sequence, code: code, isDuplicate: isRepeated))
     case .refused(.inDoubt), .refused(.unconfirmed):
-      .failure(.operationInDoubt(operations[place].id))
+      .failure(.operationInDoubt(operations.ids[place]))
     case .refused(.idReused): .failure(.idReused)
     case .refused(.unavailable(let obstacle)):
       .failure(HTTPProblem(notRecorded: node.status.explain(obstacle)))
@@ -136,15 +141,19 @@ extension NodeResources {
   /// Applies operations in order, or (`isDry`) finds what that would do. Throws if none was
   /// recorded, all for the same reason.
   func operate(
-    _ given: [ClientOperation], isDry: Bool, wantsEntries: Bool = true,
+    _ given: EncodedOperations, isDry: Bool, wantsEntries: Bool = true,
     for party: RequestParty
   ) async throws(HTTPProblem) -> OperationRun {
-    let operations = try await withApprovals(withZones(given))
+    var operations: EncodedOperations = given
+    if given.has(.closePeriod) || given.has(.annotate) {
+      operations = EncodedOperations(try await withApprovals(withZones(Array(given))))
+    }
     guard !isDry else {
       try await confirm(.linearizable)
+      let all = Array(operations)
       let dry = try await DryRun.begin(
-        operations, checkedPrefixes: party.checkedPrefixes, long: .longRead, self)
-      try await requireRecordable(dry.newOperations(among: operations))
+        all, checkedPrefixes: party.checkedPrefixes, long: .longRead, self)
+      try await requireRecordable(dry.newOperations(among: all))
       return OperationRun(operations, dry: dry, wantsEntries: wantsEntries, for: party, self)
     }
     let answer = try await submit(
@@ -162,14 +171,14 @@ extension NodeResources {
       operation.content.stepCountMax <= ShortRequest.stepCountMax
     else { return nil }
     let record: SubmittedRecords = operation.unstamped
-    let operations: [ClientOperation] = [operation]
+    let operations = EncodedOperations([operation])
     @Sendable func makeRun(_ answer: SubmissionAnswer) -> OperationRun {
       OperationRun(operations, submitted: answer, wantsEntries: wantsEntries, for: party, self)
     }
     return .write(record, wantsEntries: wantsEntries) { answer in
       if case .applied = answer.results[0] {
         let run: OperationRun = makeRun(answer)
-        let (outcomes, unread) = run.decidedInMemory(0..<1)
+        let (outcomes, unread) = run.decidedInMemory([operation], at: 0..<1)
         if unread.isEmpty { return .response(respond(run, outcomes)) }
       }
       return .continuing { () async throws(HTTPProblem) in
@@ -181,21 +190,23 @@ extension NodeResources {
 
   /// Divides a list, so that other clients' payments are applied between its parts.
   private func submissions(
-    of operations: [ClientOperation]
+    of operations: EncodedOperations
   ) async throws(HTTPProblem) -> [SubmittedRecords] {
     guard operations.count != 1 else { return [operations[0].unstamped] }
-    let references = operations.map(\.content.references)
-    let old = references.allSatisfy(\.isEmpty) ? nil : try await withLedger { $0.oldTransactions }
+    let namesHolds: Bool = [.capture, .void, .adjustHold].contains(where: operations.has)
+    let old: OldTransactionFiles? = namesHolds ? try await withLedger { $0.oldTransactions } : nil
+    let isOld: ((TransactionID) -> Bool)? = old.map { old in { old.search(for: $0) != nil } }
     var submissions = [SubmittedRecords]()
     var stepCount = 0
-    for (operation, references) in zip(operations, references) {
-      let readCount = references.count { $0.mayBePayment || old?.search(for: $0.id) != nil }
-      let count = max(operation.content.stepCountMax, readCount * Self.readStepCount)
+    for place in operations.indices {
+      let count: Int = max(
+        operations.summary(at: place).stepCountMax,
+        operations.readCount(at: place, isOld: isOld) * Self.readStepCount)
       if stepCount > 0, stepCount + count > Self.submittedStepCountMax {
         submissions.append(SubmittedRecords())
         stepCount = 0
       }
-      submissions.append(operation)
+      operations.submit(place, to: &submissions)
       stepCount += count
     }
     return submissions

@@ -35,7 +35,7 @@ struct SingleOperationRequest {
   /// Prepares the request to run without a task, or returns nil if it needs one.
   func short() throws(HTTPProblem) -> ShortRequest? {
     guard !isDry else { return nil }
-    let parsed: ParsedOperation = try parse(node.rules)
+    let parsed: OperationParser = try parse(node.rules)
     guard !parsed.lacksID else { return nil }
     let party: RequestParty = request.party
     return node.shortWrite(parsed.operation, wantsEntries: true, for: party) { run, outcomes in
@@ -49,19 +49,20 @@ struct SingleOperationRequest {
     var derived: DerivedID? = nil
     if isPayment {
       derived = try await node.idByContent { rules throws(HTTPProblem) in
-        let parsed: ParsedOperation = try parse(rules)
+        let parsed: OperationParser = try parse(rules)
         return parsed.hasOwnID ? nil : (parsed.operation, [])
       }
       if let derived {
         complete.fieldsOutsideBody.append(("transaction_id", derived.id.bytes, "the contents"))
       }
     }
-    let parsed: ParsedOperation = try await node.parsing { rules throws(HTTPProblem) in
+    let parsed: OperationParser = try await node.parsing { rules throws(HTTPProblem) in
       try complete.parse(rules)
     }
     guard isDry || !parsed.lacksID else { throw .transactionIDMissing }
     let operation: ClientOperation = parsed.operation
-    let run: OperationRun = try await node.operate([operation], isDry: isDry, for: request.party)
+    let run: OperationRun = try await node.operate(
+      EncodedOperations([operation]), isDry: isDry, for: request.party)
     return try await node.offLoop(if: run.isLong) { () async throws(HTTPProblem) in
       var decided: DecidedOperation = try await run.results(0..<1)[0].get()
       if let derived, let rejection = decided.rejection, !isDry || decided.isDuplicate {
@@ -71,12 +72,14 @@ struct SingleOperationRequest {
     }
   }
 
-  private func parse(_ rules: PaymentRules) throws(HTTPProblem) -> ParsedOperation {
-    func read(_ body: borrowing RawSpan) throws(HTTPProblem) -> ParsedOperation {
-      try request.party.operation(body, rules: rules, makeID: node.makeTransactionID) {
-        fields throws(OperationError) in
-        for (name, text, source) in fieldsOutsideBody { try fields.add(name, text, from: source) }
+  private func parse(_ rules: PaymentRules) throws(HTTPProblem) -> OperationParser {
+    func read(_ body: borrowing RawSpan) throws(HTTPProblem) -> OperationParser {
+      var parser = OperationParser()
+      try request.party.parse(body, with: &parser, rules: rules, makeID: node.makeTransactionID) {
+        parser throws(OperationError) in
+        for (name, text, source) in fieldsOutsideBody { try parser.add(name, text, from: source) }
       }
+      return parser
     }
     return try request.read { body throws(HTTPProblem) in
       guard body.byteCount == 0, mayBeEmpty else { return try read(body) }
