@@ -40,31 +40,30 @@ package final class DecodedBatchQueue: Sendable {
   /// ends after `last`. They stay in the queue, and take about a quarter of it at most.
   package func batches(after sequence: EventSequence, through last: EventSequence) -> [DecodedBatch]
   {
-    var found: [DecodedBatch] = []
-    var next: EventSequence = sequence.next
-    var byteCount: Int = 0
-    // The ledger must not wait for the lock while this thread, whose priority is low, loops.
-    for batch in state.withLock({ $0.batches }) where batch.events.upperBound >= next {
-      guard batch.events.contains(next), batch.events.upperBound <= last,
-        byteCount <= byteCountMax / 4
-      else { break }
-      found.append(batch)
-      next = batch.events.upperBound.next
-      byteCount += batch.byteCount
+    state.withLock { state in
+      var found: [DecodedBatch] = []
+      var next: EventSequence = sequence.next
+      var byteCount: Int = 0
+      for batch in state.batches where batch.events.upperBound >= next {
+        guard batch.events.contains(next), batch.events.upperBound <= last,
+          byteCount <= byteCountMax / 4
+        else { break }
+        found.append(batch)
+        next = batch.events.upperBound.next
+        byteCount += batch.byteCount
+      }
+      return found
     }
-    return found
   }
 
   /// Removes the batches that end at or before an event.
   package func remove(through sequence: EventSequence) {
-    // The batches are freed after the lock is released.
-    let all: [DecodedBatch] = state.withLock { $0.batches }
-    let done: ArraySlice<DecodedBatch> = all.prefix { $0.events.upperBound <= sequence }
-    let byteCount: Int = done.reduce(0) { $0 + $1.byteCount }
-    state.withLock {
-      $0.batches.removeFirst(done.count)
-      $0.byteCount -= byteCount
+    // The batches are freed after the lock is released, so that the ledger does not wait for that.
+    _ = state.withLock { state in
+      let done = Array(state.batches.prefix { $0.events.upperBound <= sequence })
+      state.batches.removeFirst(done.count)
+      state.byteCount -= done.reduce(0) { $0 + $1.byteCount }
+      return done
     }
-    withExtendedLifetime(all) {}
   }
 }
