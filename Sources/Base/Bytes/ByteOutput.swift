@@ -33,7 +33,7 @@ public struct ByteOutput {
   }
 
   /// Writes the lower and the upper 64 bits as varints.
-  @inlinable public mutating func wideVarint(_ value: Int128) {
+  @inlinable @inline(__always) public mutating func wideVarint(_ value: Int128) {
     varint(UInt64(truncatingIfNeeded: value))
     varint(UInt64(truncatingIfNeeded: value >> 64))
   }

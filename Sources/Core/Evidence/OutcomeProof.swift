@@ -64,15 +64,16 @@ package struct PendingOutcomeLeaves: Sendable {
   /// The memory that the pending leaves take, in bytes.
   package var byteCount: Int { messages.count }
 
-  /// Queues a leaf, from the same arguments that ``OutcomeLeaf`` takes.
+  /// Queues the leaf of a record. `writeStatement` writes what the ledger did with it.
   package mutating func add(
-    sequence: UInt64, record: borrowing RawSpan, statement: borrowing RawSpan
+    sequence: UInt64, record: borrowing RawSpan, statementByteCountMax: Int,
+    writeStatement: (inout ByteOutput) -> Void
   ) {
     let tag = OutcomeLeaf.tag
-    messages.append(atMost: tag.count + record.byteCount + statement.byteCount) { output in
+    messages.append(atMost: tag.count + record.byteCount + statementByteCountMax) { output in
       tag.withUnsafeBytes { output.append(UnsafeRawBufferPointer(rebasing: $0[1...])) }
       record.withUnsafeBytes { output.append($0) }
-      statement.withUnsafeBytes { output.append($0) }
+      writeStatement(&output)
     }
     ends.append(UInt32(messages.count))
     sequences.append(sequence)

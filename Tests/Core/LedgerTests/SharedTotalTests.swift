@@ -8,6 +8,8 @@ import Testing
 /// A ledger of feature level 9 and its model, which take one request at a time.
 struct Wallets: ~Copyable {
   var pair = LedgerAndModel(seed: 1)
+  /// Whether the ledger is loaded from a snapshot before each request.
+  var restarts = true
   private var count = 0
 
   init(level: Int64 = 9) throws {
@@ -20,10 +22,10 @@ struct Wallets: ~Copyable {
       records([.policy(PolicyChange(stamp: stamp(), key: .featureLevel, value: level))]))
   }
 
-  /// Applies a request to a restarted ledger. Returns what each posting moved or held, or the code.
+  /// Applies a request. Returns what each posting moved or held, or the code.
   @discardableResult
   mutating func send(_ request: String, id: String? = nil) throws -> String {
-    pair.ledger = try LedgerState(pieces: pair.ledger.pieces())
+    if restarts { pair.ledger = try LedgerState(pieces: pair.ledger.pieces()) }
     if let log = pair.log { pair.ledger.readOriginals(from: log) }
     count += 1
     var writer = ByteWriter()

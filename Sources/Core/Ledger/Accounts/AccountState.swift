@@ -10,17 +10,21 @@ package struct AccountState: Hashable, Sendable {
   package internal(set) var openHoldCount: UInt32 = 0
   /// The spending limits with what has been spent, or nil if the account has no limit.
   package internal(set) var allowances: Allowances?
+}
 
+/// The checks of an account's state and limits.
+extension AccountTerms {
   /// Rejects an account whose state does not allow the step.
+  @inline(__always)
   func checkOpen(as party: FaultyField, for step: OperationStep, in cluster: borrowing ClusterFacts)
     throws(Rejection)
   {
-    switch terms.status {
+    switch status {
     case .open: return
     case .receiveOnly where party == .receiver || step.action == .capture: return
     case .frozen, .receiveOnly:
       guard !step.isForced else { return }
-      let isBlocked: Bool = terms.status == .receiveOnly && cluster.hasSafeDefaults
+      let isBlocked: Bool = status == .receiveOnly && cluster.hasSafeDefaults
       throw Rejection(.accountFrozen, of: party, hints: isBlocked ? .blocked : [])
     case .closed: throw Rejection(.accountClosed, of: party)
     }
@@ -29,15 +33,15 @@ package struct AccountState: Hashable, Sendable {
   /// Returns whether `amount` may leave the account. `needsFunds` says that the cluster's rule
   /// forbids overdrafts. An amount of zero is always allowed, even below the floor.
   @inline(__always)
-  func floorAllows(_ amount: Int128, needsFunds: Bool) -> Bool {
-    guard let lowest = terms.lowest(needsFunds: needsFunds) else { return true }
+  func floorAllows(_ amount: Int128, from sums: AccountSums, needsFunds: Bool) -> Bool {
+    guard let lowest = lowest(needsFunds: needsFunds) else { return true }
     return sums.available &- amount >= lowest || amount == 0
   }
 
   /// Returns whether `amount` may arrive.
   @inline(__always)
-  func ceilingAllows(_ amount: Int128) -> Bool {
-    guard let ceiling = terms.ceiling else { return true }
+  func ceilingAllows(_ amount: Int128, to sums: AccountSums) -> Bool {
+    guard let ceiling else { return true }
     return sums.balance &+ sums.heldIn &+ amount <= ceiling || amount == 0
   }
 }

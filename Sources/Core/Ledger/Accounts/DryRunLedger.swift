@@ -24,7 +24,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
   /// What the log says of the id of each operation.
   package let known: [Precheck]
   private var ledger: LedgerState
-  private var overlay = Overlay()
+  private var pending = PendingOperation()
   /// The ids that several operations have.
   private var repeatedIDs: Set<TransactionID> = []
   /// The outcome of the first operation with each repeated id.
@@ -49,7 +49,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
     self.known = known
     ledger.originals = plan.originals
     ledger.listing = .all
-    overlay.checkedPrefixes = checkedPrefixes
+    pending.checkedPrefixes = checkedPrefixes
     var seen: Set<TransactionID> = []
     for operation in plan.operations where !seen.insert(operation.id).inserted {
       repeatedIDs.insert(operation.id)
@@ -62,7 +62,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
     let sequence = ledger.lastSequence.next
     defer { (nextPosition, ledger.lastSequence) = (nextPosition + 1, sequence) }
     guard known[nextPosition] == .new else { return DryRunOutcome(known: known[nextPosition]) }
-    let outcome = ledger.dryRun(operation, &overlay)
+    let outcome = ledger.dryRun(operation, &pending)
     guard outcome.code != .idReused else {
       return DryRunOutcome(known: .conflict(outcome.original))
     }
@@ -73,7 +73,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
     var tried = DryRunOutcome(known: .new)
     tried.rejection = outcome.rejection
     tried.entries = ledger.entries(of: sequence)
-    tried.unchecked = Set(overlay.unchecked).sorted { $0.lexicographicallyPrecedes($1) }
+    tried.unchecked = Set(pending.unchecked).sorted { $0.lexicographicallyPrecedes($1) }
     if repeatedIDs.contains(operation.id) { firstOutcomes[sequence] = tried }
     return tried
   }
@@ -82,7 +82,7 @@ package struct DryRunLedger: ~Copyable, Sendable {
 extension LedgerState {
   /// Applies an operation as the next event, at the time of the excerpt.
   fileprivate mutating func dryRun(
-    _ operation: ClientOperation, _ overlay: inout Overlay
+    _ operation: ClientOperation, _ pending: inout PendingOperation
   ) -> Outcome {
     var writer = ByteWriter()
     var accumulator = OutcomeAccumulator()
@@ -94,7 +94,7 @@ extension LedgerState {
       preconditionFailure("an operation can be read from its record")
     }
     beginBatch()
-    let outcome = settle(0, in: records, &overlay, &accumulator)
+    let outcome = settle(0, in: records, &pending, &accumulator)
     // A dry run has no log from which a later refund could read this payment.
     if outcome.code == .applied, let payment = payment(of: decoded[0], in: records) {
       originals[decoded[0].key] = Original(sequence: sequence, payment: payment)

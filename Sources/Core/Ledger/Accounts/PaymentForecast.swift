@@ -7,7 +7,7 @@ import Bytes
 /// the number of payments. It knows nothing of closed days, and no spending limit resets in it.
 package struct PaymentForecast: ~Copyable {
   private var ledger: LedgerState
-  private var overlay = Overlay()
+  private var pending = PendingOperation()
 
   /// Creates a forecast without accounts, under the rules `accounts.open` and `accounts.overdraft`
   /// of a policy. It takes payments for ones without credentials.
@@ -33,14 +33,15 @@ package struct PaymentForecast: ~Copyable {
     var step = OperationStep(.pay)
     step.minorUnits = payment.minorUnits
     step.isForced = payment.isForced
-    overlay.reset(for: .zero)
-    let parties: Overlay.Pair = (
-      overlay.slot(payment.sender, over: ledger), overlay.slot(payment.receiver, over: ledger)
+    pending.reset(for: .zero)
+    let parties: PendingOperation.Pair = (
+      pending.slot(payment.sender, in: &ledger), pending.slot(payment.receiver, in: &ledger)
     )
-    do { try overlay.move(step.minorUnits, of: step, between: parties, over: ledger) } catch {
+    do { try pending.move(step.minorUnits, of: step, between: parties, in: &ledger) } catch {
+      pending.undo(in: &ledger)
       return error
     }
-    ledger.commit(overlay)
+    ledger.commit(pending)
     return nil
   }
 }

@@ -52,6 +52,7 @@ extension LedgerState {
     // Any batch may start the timeouts of these holds.
     for hold in steps.unstartedHolds { noteSteps(of: hold.sequence, in: &used) }
     self.used = used
+    notesUse = true
   }
 
   /// Notes all open holds, because a clock step may change any of their deadlines. Claims that lack
@@ -135,14 +136,14 @@ extension LedgerState {
       minorUnits: units)
   }
 
-  /// Notes the accounts that an operation has asked for. Precondition: it is not committed yet.
-  mutating func noteUse(of overlay: borrowing Overlay) {
+  /// Notes an account that an operation asks for.
+  mutating func noteUse(ofAccount number: Int) { used?.note(number, in: accounts) }
+
+  /// Notes the names that an operation has sought. Precondition: it is not committed yet.
+  mutating func noteUse(of pending: borrowing PendingOperation) {
     guard var used = used.take() else { return }
-    for slot in overlay.slots {
-      if let number = slot.number, slot.newKey == nil { used.note(number, in: accounts) }
-    }
-    for (key, _) in overlay.newKeys { used.absent.insert(key) }
-    for name in overlay.soughtNames {
+    for (key, _) in pending.newKeys { used.absent.insert(key) }
+    for name in pending.soughtNames {
       for currency in currencies {
         if let number = accounts.find(name, currency) {
           used.note(number, in: accounts)

@@ -73,15 +73,11 @@ struct LedgerResults: ~Copyable {
   /// Records an applied operation whose entries have no step, other than a plain payment. A payment
   /// is stored as a step, and an operation without entries like a rejection with the code
   /// `applied`.
-  mutating func addApplied(_ overlay: borrowing Overlay) {
-    guard let (slot, credit) = overlay.entries.last else {
-      return add(Rejection(.applied), at: overlay.sequence)
+  mutating func addApplied(_ pending: borrowing PendingOperation) {
+    guard let last = pending.posted.elements.last else {
+      return add(Rejection(.applied), at: pending.sequence)
     }
-    guard credit.step == nil else { return }
-    let step = EntryStep(
-      .payment, member: nil, sender: overlay.number(of: overlay.entries[0].slot),
-      receiver: overlay.number(of: slot), heldChange: 0)
-    add(step, moved: credit.minorUnits, at: overlay.sequence)
+    if last.isPlain { add(last.step, moved: last.minorUnits, at: pending.sequence) }
   }
 
   /// Notes a step, so that it is found by its event.

@@ -21,7 +21,6 @@ struct OutcomeTree: Sendable {
   private(set) var fullPages: [[UInt8]] = []
   /// The bytes of the open segment's last, incomplete page.
   private(set) var tail = ByteWriter()
-  private var spareWriter: ByteWriter? = ByteWriter()
   /// Leaves of the current batch that are not in the tree yet.
   private var pendingLeaves = PendingOutcomeLeaves()
   /// A record of the current batch: its index and its offset.
@@ -39,17 +38,11 @@ struct OutcomeTree: Sendable {
 
   mutating func beginBatch() { recordCursor = (0, 0) }
 
-  /// Returns an empty writer for the next statement.
-  mutating func takeWriter() -> ByteWriter {
-    var writer = spareWriter.take() ?? ByteWriter()
-    writer.bytes.removeAll(keepingCapacity: true)
-    return writer
-  }
-
   /// Adds the leaf of the batch's record at `index`. Indexes ascend within a batch.
+  @inline(__always)
   mutating func add(
-    _ statement: consuming ByteWriter, at index: Int, in records: borrowing RawSpan,
-    sequence: UInt64, isKept: Bool
+    at index: Int, in records: borrowing RawSpan, sequence: UInt64, statementByteCountMax: Int,
+    isKept: Bool, writeStatement: (inout ByteOutput) -> Void
   ) {
     var cursor = RecordCursor(records, from: recordCursor.offset)
     for _ in recordCursor.index..<index { _ = try? cursor.next(in: records) }
@@ -58,8 +51,7 @@ struct OutcomeTree: Sendable {
     recordCursor = (index + 1, cursor.offset)
     pendingLeaves.add(
       sequence: sequence, record: records.extracting(start..<cursor.offset),
-      statement: statement.bytes.span.bytes)
-    spareWriter = statement
+      statementByteCountMax: statementByteCountMax, writeStatement: writeStatement)
     if pendingLeaves.byteCount >= Self.pendingByteCountMax { hashPending(isKept: isKept) }
   }
 

@@ -111,7 +111,9 @@ extension AccountTable {
       let name = try reader.skip(nameByteCount)
       var state = try AccountState(from: &reader, in: piece)
       state.sums.balance = balance
-      append(name, in: piece, currency, state)
+      append(name, in: piece, currency)
+      set(state, of: count - 1)
+      noteIfOpened(count - 1)
     }
   }
 

@@ -145,6 +145,15 @@ extension AccountState {
   /// Writes all but the balance. HAZARD: the ledger's digest covers these bytes, so they must stay
   /// as they are for the states that exist.
   func write(to output: inout ByteOutput) {
+    Self.write(sums, terms, openHoldCount: openHoldCount, allowances, to: &output)
+  }
+
+  /// Writes a state from its parts, which are cheaper to pass than a copy of the whole.
+  @inline(__always)
+  static func write(
+    _ sums: AccountSums, _ terms: AccountTerms, openHoldCount: UInt32, _ allowances: Allowances?,
+    to output: inout ByteOutput
+  ) {
     output.wideVarint(sums.received)
     output.varint(sums.entryCount)
     output.floor(terms.floor)

@@ -29,13 +29,18 @@ struct AccountTable: ~Copyable {
     var outgoing: Int128 = 0
   }
 
+  /// How much a table has, so that what is added later can be removed again.
+  struct Size: BitwiseCopyable {
+    let accountCount, nameByteCount, wideCount: Int
+  }
+
   var accounts: FlatStorage<Account>
   /// By number. Only those of accounts with open holds count; later ones may be missing.
   private var held = FlatStorage<HeldSums>()
   /// By number. Only those of accounts with wide limits count; later ones may be missing.
   private var wideLimits = FlatStorage<StoredTerms.Rest>()
   /// The allowances of the accounts that have a spending limit, by account number.
-  private var allowances: [Int: Allowances] = [:]
+  private var allowancesByAccount: [Int: Allowances] = [:]
   /// The wide currencies of the accounts, and the place of each in this list.
   private var wideCurrencies: [Currency] = []
   private var widePlaces: [Currency: Int] = [:]
@@ -64,7 +69,7 @@ struct AccountTable: ~Copyable {
     copy.held = held.copy()
     copy.wideLimits = wideLimits.copy()
     (copy.wideCurrencies, copy.widePlaces) = (wideCurrencies, widePlaces)
-    copy.allowances = allowances
+    copy.allowancesByAccount = allowancesByAccount
     copy.names = names.copy()
     return copy
   }
@@ -150,6 +155,21 @@ struct AccountTable: ~Copyable {
     accounts.prefetch(number, byteOffset: 64)
   }
 
+  /// Requests an account with its held sums.
+  @inline(__always)
+  func prefetchWithHeld(_ number: Int) {
+    prefetch(number)
+    if number < held.count { held.prefetch(number) }
+  }
+
+  /// Requests an account's name. Reads the account.
+  @inline(__always)
+  func prefetchName(of number: Int) {
+    let offset: Int = accounts[number].nameOffset
+    names.prefetch(offset)
+    names.prefetch(offset, byteOffset: Int(accounts[number].nameByteCount) &- 1)
+  }
+
   /// The account's number, or the free slot for it.
   @inline(__always)
   func locate(
@@ -180,30 +200,54 @@ struct AccountTable: ~Copyable {
 
   /// Adds an account, and returns its number. Precondition: it is new, and there is room.
   mutating func open(_ key: AccountKey, _ state: AccountState) -> Int {
-    let text = key.name
-    let bytes = text.span.bytes
-    let mark = makeMark(of: key.currency)
-    let name = hasher.name(0..<bytes.byteCount, in: bytes, mark)
-    let place = locate(name, in: bytes, mark)
-    precondition(place.number == nil && count < AccountKey.countMax)
-    append(name.range, in: bytes, key.currency, state)
-    positions[place.slot] = UInt64(name.hash) << 32 | UInt64(accounts.count)
-    if isCrowded(positions.count) { doublePlaces() }
-    return accounts.count - 1
+    let number: Int = append(key, state.terms)
+    set(state, of: number)
+    makeFindable(number)
+    return number
   }
 
-  /// Adds an account that cannot be found yet.
-  mutating func append(
-    _ name: Range<Int>, in bytes: borrowing RawSpan, _ currency: Currency, _ state: AccountState
-  ) {
+  /// Adds an account without entries that cannot be found yet, and returns its number.
+  mutating func append(_ key: AccountKey, _ terms: AccountTerms) -> Int {
+    precondition(count < AccountKey.countMax)
+    let name: [UInt8] = key.name
+    append(0..<name.count, in: name.span.bytes, key.currency)
+    set(terms, nil, of: count - 1)
+    return count - 1
+  }
+
+  /// Adds an account without terms or entries that cannot be found yet.
+  mutating func append(_ name: Range<Int>, in bytes: borrowing RawSpan, _ currency: Currency) {
     let mark = makeMark(of: currency)
     accounts.append(
       Account(
         nameHead: NameHead(name, in: bytes), currency: mark,
         nameByteCount: UInt32(name.count), nameOffset: names.count))
     names.append(name, of: bytes)
-    set(state, of: accounts.count - 1)
-    if !state.terms.isUnopened { noteOpened(accounts.count - 1) }
+  }
+
+  /// Lets searches by name find an account that was appended. Precondition: its key is new.
+  mutating func makeFindable(_ number: Int) {
+    let text = UnsafeRawBufferPointer(name(number))
+    let mark: CurrencyMark = accounts[number].currency
+    let name: AccountName = hasher.name(0..<text.count, in: text.bytes, mark)
+    let place = locate(name, in: text.bytes, mark)
+    precondition(place.number == nil)
+    positions[place.slot] = UInt64(name.hash) << 32 | UInt64(number + 1)
+    if isCrowded(positions.count) { doublePlaces() }
+    noteIfOpened(number)
+  }
+
+  var size: Size {
+    Size(accountCount: count, nameByteCount: names.count, wideCount: wideCurrencies.count)
+  }
+
+  /// Removes the accounts that were appended since the table had a size. Precondition: they cannot
+  /// be found, and have no allowances.
+  mutating func shrink(to size: Size) {
+    precondition(order.count <= size.accountCount)
+    accounts.shrink(to: size.accountCount)
+    names.shrink(to: size.nameByteCount)
+    while wideCurrencies.count > size.wideCount { widePlaces[wideCurrencies.removeLast()] = nil }
   }
 
   private mutating func doublePlaces() {
@@ -246,41 +290,68 @@ struct AccountTable: ~Copyable {
   func balance(_ number: Int) -> Int128 { accounts[number].balance }
 
   @inline(__always)
+  func sums(_ number: Int) -> AccountSums {
+    var sums = AccountSums()
+    sums.balance = accounts[number].balance
+    sums.received = accounts[number].received
+    sums.entryCount = accounts[number].entryCount
+    if openHoldCount(number) > 0 {
+      sums.heldIn = held[number].incoming
+      sums.heldOut = held[number].outgoing
+    }
+    return sums
+  }
+
+  @inline(__always)
+  func openHoldCount(_ number: Int) -> UInt32 { accounts[number].openHoldCount }
+
+  @inline(__always)
+  func terms(_ number: Int) -> AccountTerms {
+    let stored: StoredTerms = accounts[number].terms
+    return stored.terms(stored.isWide ? wideLimits[number] : nil)
+  }
+
+  @inline(__always)
+  func allowances(_ number: Int) -> Allowances? {
+    accounts[number].terms.hasAllowance ? allowancesByAccount[number] : nil
+  }
+
+  @inline(__always)
   func state(_ number: Int) -> AccountState {
     var state: AccountState = stateWithoutAllowance(number)
-    if accounts[number].terms.hasAllowance { state.allowances = allowances[number] }
+    state.allowances = allowances(number)
     return state
   }
 
   @inline(__always)
   func stateWithoutAllowance(_ number: Int) -> AccountState {
-    let account = accounts[number]
-    var state = AccountState()
-    (state.sums.balance, state.sums.received) = (account.balance, account.received)
-    state.sums.entryCount = account.entryCount
-    state.terms = account.terms.terms(account.terms.isWide ? wideLimits[number] : nil)
-    state.openHoldCount = account.openHoldCount
-    if account.openHoldCount > 0 {
-      (state.sums.heldIn, state.sums.heldOut) = (held[number].incoming, held[number].outgoing)
-    }
-    return state
+    AccountState(sums: sums(number), terms: terms(number), openHoldCount: openHoldCount(number))
   }
 
   mutating func set(_ state: AccountState, of number: Int) {
-    if accounts[number].terms.isUnopened, !state.terms.isUnopened { noteOpened(number) }
-    set(state.sums, of: number)
-    let hasAllowance: Bool = state.allowances != nil
-    if hasAllowance || accounts[number].terms.hasAllowance { allowances[number] = state.allowances }
-    accounts[number].terms = StoredTerms(state.terms, hasAllowance: hasAllowance)
-    if accounts[number].terms.isWide {
-      while wideLimits.count <= number { wideLimits.append(StoredTerms.Rest()) }
-      wideLimits[number] = StoredTerms.Rest(
-        floor: Int64(state.terms.floorUnits >> 64), ceiling: Int64(state.terms.ceilingUnits >> 64))
+    set(state.terms, state.allowances, of: number)
+    set(state.sums, openHoldCount: state.openHoldCount, of: number)
+  }
+
+  /// Sets the terms. If they make the account an opened one, ``noteIfOpened(_:)`` must follow.
+  mutating func set(_ terms: AccountTerms, _ allowances: Allowances?, of number: Int) {
+    if allowances != nil || accounts[number].terms.hasAllowance {
+      allowancesByAccount[number] = allowances
     }
-    accounts[number].openHoldCount = state.openHoldCount
-    guard state.openHoldCount > 0 else { return }
+    accounts[number].terms = StoredTerms(terms, hasAllowance: allowances != nil)
+    guard accounts[number].terms.isWide else { return }
+    while wideLimits.count <= number { wideLimits.append(StoredTerms.Rest()) }
+    wideLimits[number] = StoredTerms.Rest(
+      floor: Int64(terms.floorUnits >> 64), ceiling: Int64(terms.ceilingUnits >> 64))
+  }
+
+  @inline(__always)
+  mutating func set(_ sums: AccountSums, openHoldCount: UInt32, of number: Int) {
+    set(sums, of: number)
+    accounts[number].openHoldCount = openHoldCount
+    guard openHoldCount > 0 else { return }
     while held.count <= number { held.append(HeldSums()) }
-    held[number] = HeldSums(incoming: state.sums.heldIn, outgoing: state.sums.heldOut)
+    held[number] = HeldSums(incoming: sums.heldIn, outgoing: sums.heldOut)
   }
 
   /// Sets the sums that a payment changes.

@@ -1,4 +1,5 @@
 import LedgerRecords
+import Bytes
 import CCacheLine
 
 /// A decoded event with everything that can be computed before earlier events have been applied.
@@ -43,6 +44,10 @@ struct DecodedStep: BitwiseCopyable {
   /// The key of its original's id, and its position in the transaction table.
   var original = TransactionKey(high: 0, low: 0, isText: false)
   var position: UInt64 = 0
+  /// The event of its original, if that was found in memory before the batch, and otherwise zero.
+  var originalSequence = EventSequence.zero
+  /// The accounts of its original, if they were looked up in order to prefetch them.
+  var originalParties = Parties.none
 
   init(_ stated: OperationStep) { self.stated = stated }
 }

@@ -7,7 +7,7 @@ extension LedgerState {
   /// at the first event that is anything else, and returns its index.
   ///
   /// It has the same effect as ``settle(_:in:_:_:)`` on each, in fewer instructions. It rejects
-  /// nothing: ``Overlay`` has the rules and their order.
+  /// nothing: ``PendingOperation`` has the rules and their order.
   @inline(never)
   mutating func settleUsual(_ range: Range<Int>, _ accumulator: inout OutcomeAccumulator) -> Int {
     // Nothing is decoded meanwhile, so the events stay in their place.
@@ -31,9 +31,10 @@ extension LedgerState {
         !isApart || !event.pointee.hasPrincipal, accounts.accounts[sender].terms.status == .open,
         accounts.accounts[receiver].terms.status == .open,
         !accounts.accounts[sender].terms.hasAllowance,
-        accounts.stateWithoutAllowance(sender).floorAllows(
-          Int128(amount), needsFunds: needsFunds && !isApart),
-        accounts.stateWithoutAllowance(receiver).ceilingAllows(Int128(amount)) || ignoresCeilings
+        accounts.terms(sender).floorAllows(
+          Int128(amount), from: accounts.sums(sender), needsFunds: needsFunds && !isApart),
+        accounts.terms(receiver).ceilingAllows(Int128(amount), to: accounts.sums(receiver))
+          || ignoresCeilings
       else { break }
       let debited = post(.debit, amount, to: sender, sequence)
       let credited = post(.credit, amount, to: receiver, sequence)
@@ -78,23 +79,37 @@ extension LedgerState {
     }
   }
 
-  /// Prefetches the accounts of the steps that follow an operation's own.
+  /// Prefetches what the steps after an operation's own will read: first their accounts, and for
+  /// nearer ones the names and rows to which those lead.
   private mutating func prefetchSteps(of operation: Int) {
-    for place in operations[operation].steps
-    where place + Self.prefetchDistance < decodedSteps.count {
-      let near = place + Self.prefetchDistance / 2
-      let far = place + Self.prefetchDistance
-      transactions.prefetch(decodedSteps[far].position)
-      if let (sender, receiver) = decodedSteps[far].parties.numbers {
-        accounts.prefetch(sender)
-        accounts.prefetch(receiver)
-        if results.isKept { results.rows.tails.prefetch(sender + 1) }
+    for place in operations[operation].steps {
+      let near: Int = place + Self.prefetchDistance / 2
+      let far: Int = place + Self.prefetchDistance
+      guard far < decodedSteps.count else { return }
+      if decodedSteps[far].originalSequence > .zero {
+        let member: Int? = decodedSteps[far].stated.originalMember.map { Int($0) }
+        decodedSteps[far].originalParties = steps.parties(
+          inMemoryOf: StepID(decodedSteps[far].originalSequence, member: member))
       }
-      if results.isKept, let (sender, receiver) = decodedSteps[near].parties.numbers {
-        results.rows.prefetchEnd(key: sender + 1)
-        results.rows.prefetchEnd(key: receiver + 1)
+      forEachLikelyAccount(ofStep: far) { number in
+        accounts.prefetchWithHeld(number)
+        if results.isKept { results.rows.tails.prefetch(number + 1) }
+      }
+      forEachLikelyAccount(ofStep: near) { number in
+        accounts.prefetchName(of: number)
+        if results.isKept { results.rows.prefetchEnd(key: number + 1) }
       }
     }
+  }
+
+  @inline(__always)
+  private func forEachLikelyAccount(ofStep place: Int, _ body: (Int) -> Void) {
+    guard
+      let (sender, receiver) = decodedSteps[place].parties.numbers
+        ?? decodedSteps[place].originalParties.numbers
+    else { return }
+    body(sender)
+    body(receiver)
   }
 
   /// Makes an entry, and returns the new balance.
@@ -102,7 +117,7 @@ extension LedgerState {
   private mutating func post(
     _ side: EntrySide, _ minorUnits: Int64, to account: Int, _ sequence: EventSequence
   ) -> Int128 {
-    var sums = accounts.stateWithoutAllowance(account).sums
+    var sums = accounts.sums(account)
     sums.post(side, Int128(minorUnits))
     accounts.set(sums, of: account)
     if listing == .all
@@ -118,7 +133,7 @@ extension LedgerState {
   private mutating func emitLast(
     _ side: EntrySide, _ minorUnits: Int64, of account: Int, _ sequence: EventSequence
   ) {
-    let sums = accounts.stateWithoutAllowance(account).sums
+    let sums = accounts.sums(account)
     emit(
       Entry(sums: sums, sequence: sequence, minorUnits: Int128(minorUnits), side: side), of: account
     )
@@ -136,24 +151,24 @@ extension LedgerState {
   /// Applies any event of the batch.
   @inline(never)
   mutating func settle(
-    _ index: Int, in records: borrowing RawSpan, _ overlay: inout Overlay,
+    _ index: Int, in records: borrowing RawSpan, _ pending: inout PendingOperation,
     _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
     let event = decoded[index]
     var outcome = Outcome(.noted)
     var isPayment = false
     if event.hasID || event.isExpiry {
-      overlay.reset(for: EventSequence(lastSequence.next.rawValue + UInt64(index)))
+      pending.reset(for: EventSequence(lastSequence.next.rawValue + UInt64(index)))
     }
     if event.hasID {
       let kind = event.isEnveloped ? operations[Int(event.amount)].kind : .payment
-      outcome = decide(index, kind, in: records, &overlay, &accumulator)
+      outcome = decide(index, kind, in: records, &pending, &accumulator)
       operationCounts[kind, outcome.code] += 1
       isPayment = kind.isPayment
-    } else if event.isExpiry, overlay.expire(expiries[Int(event.amount)].hold, over: self) {
-      commit(overlay)
-      accumulator.mix(overlay, of: .expiry, hidden)
-      outcome = Outcome(moved: overlay.entries[0].entry.statedUnits)
+    } else if event.isExpiry, pending.expire(expiries[Int(event.amount)].hold, in: &self) {
+      commit(pending)
+      accumulator.mix(pending, of: .expiry, in: self)
+      outcome = Outcome(moved: pending.entry(.debit, at: 0).statedUnits)
     }
     if outcome.code != .applied { accumulator.mix(outcome) }
     counts.note(isPayment ? outcome.code : .noted)
@@ -162,42 +177,45 @@ extension LedgerState {
 
   /// Applies an operation, unless its id is known.
   private mutating func decide(
-    _ index: Int, _ kind: EventKind, in records: borrowing RawSpan, _ overlay: inout Overlay,
+    _ index: Int, _ kind: EventKind, in records: borrowing RawSpan,
+    _ pending: inout PendingOperation,
     _ accumulator: inout OutcomeAccumulator
   ) -> Outcome {
     let event = decoded[index]
-    let sequence = overlay.sequence
-    if event.isEnveloped { prefetchSteps(of: Int(event.amount)) }
+    let sequence = pending.sequence
+    if event.isEnveloped, accounts.isLarge { prefetchSteps(of: Int(event.amount)) }
     let location = transactions.locate(event.key, at: event.position)
     let earlier = event.answer > 0 ? pastAnswers[Int(event.answer) - 1] : location.entry
     guard earlier.isEmpty || canary.contains(.appliesAgain) else {
       noteUse(of: earlier, at: sequence)
       let isSame = earlier.fingerprint == event.fingerprint
-      addLeaf(Rejection(isSame ? .duplicate : .idReused), overlay, at: index, in: records)
+      addLeaf(Rejection(isSame ? .duplicate : .idReused), pending, at: index, in: records)
       return isSame
         ? Outcome(.duplicate, originalCode: earlier.code, original: earlier.sequence)
         : Outcome(.idReused, originalCode: .idReused, original: earlier.sequence)
     }
     var outcome = Outcome(.applied)
     do throws(Rejection) {
-      try overlay.apply(event, in: records, over: self)
+      try pending.apply(event, from: records, in: &self)
       if kind == .payment {
+        let step: EntryStep = pending.posted[0].step
         accumulator.mix(
-          appliedWithSender: overlay.entries[0].entry.sums.balance,
-          receiver: overlay.entries[1].entry.sums.balance)
-        if let allowances = overlay.slots[overlay.entries[0].slot].state?.allowances {
-          accumulator.mix(allowances)
-        }
+          appliedWithSender: accounts.balance(step.sender),
+          receiver: accounts.balance(step.receiver))
+        if let allowances = accounts.allowances(step.sender) { accumulator.mix(allowances) }
       } else {
-        accumulator.mix(overlay, of: kind, hidden)
-        if let first = overlay.entries.first { outcome = Outcome(moved: first.entry.statedUnits) }
+        accumulator.mix(pending, of: kind, in: self)
+        if pending.posted.count > 0 {
+          outcome = Outcome(moved: pending.entry(.debit, at: 0).statedUnits)
+        }
       }
     } catch {
+      pending.undo(in: &self)
       outcome = Outcome(error)
       if results.isKept { results.add(error, at: sequence) }
-      addLeaf(error, overlay, at: index, in: records)
+      addLeaf(error, pending, at: index, in: records)
     }
-    if used != nil { noteUse(of: overlay) }
+    if notesUse { noteUse(of: pending) }
     if earlier.isEmpty {
       transactions.insert(
         TransactionEntry(
@@ -206,20 +224,19 @@ extension LedgerState {
     }
     // This comes after recording the id, because it may add further keys.
     if outcome.code == .applied {
-      commit(overlay)
+      commit(pending)
       if kind == .annotate { cluster.lastAnnotation = sequence }
       if event.isEnveloped, let day = operations[Int(event.amount)].valueDate,
-        overlay.entries.contains(where: \.entry.type.movesMoney)
+        pending.posted.elements.contains(where: \.step.type.movesMoney)
       {
         cluster.bookings?.note(valueDate: day, at: sequence)
       }
-      if results.isKept, event.isEnveloped { results.addApplied(overlay) }
+      if results.isKept, event.isEnveloped { results.addApplied(pending) }
       if kind == .payment, !event.isEnveloped {
-        results.recentPayments.add(
-          sender: overlay.number(of: overlay.entries[0].slot),
-          receiver: overlay.number(of: overlay.entries[1].slot), at: sequence)
+        let step: EntryStep = pending.posted[0].step
+        results.recentPayments.add(sender: step.sender, receiver: step.receiver, at: sequence)
       }
-      if event.isEnveloped { addLeaf(Rejection(.applied), overlay, at: index, in: records) }
+      if event.isEnveloped { addLeaf(Rejection(.applied), pending, at: index, in: records) }
     }
     return outcome
   }

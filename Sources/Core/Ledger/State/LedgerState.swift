@@ -62,8 +62,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var steps = StepTable()
   /// Whether ended steps leave ``steps`` when their results and keys are in files.
   var evictsSteps = false
-  /// Number of holds that have ended since this ledger was created or loaded.
-  var endedHoldCounts: [HoldState: UInt64] = [:]
+  /// Number of holds that have ended since this ledger was created or loaded, by ``HoldState``.
+  var endedHoldCounts = [UInt64](repeating: 0, count: HoldState.allCases.count)
   /// Number of applied operations with a forced step, since the ledger was created or loaded.
   package internal(set) var forcedCount: UInt64 = 0
   /// The time of the current or last batch.
@@ -78,6 +78,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var results = LedgerResults()
   /// What the open segment has used of the ledger before it; nil if that is not noted.
   var used: UsedFacts?
+  /// Whether ``used`` is not nil, cached for the loop over steps.
+  var notesUse: Bool = false
   /// Nil unless this ledger was made from claims.
   var claimed: ClaimedPayments?
   /// What it then lacks.
@@ -103,8 +105,8 @@ package struct LedgerState: ~Copyable, Sendable {
   var decodedSteps = FlatStorage<DecodedStep>()
   /// Most steps with entries that these can make.
   package internal(set) var stepCountMax = 0
-  /// Memory for the next batch's overlay.
-  private var spareOverlay: Overlay? = Overlay()
+  /// Memory for the next batch's operations.
+  private var sparePending: PendingOperation? = PendingOperation()
   /// The hash of the batch in ``decoded``, if that was decoded ahead and has not been used since.
   var decodedAhead: Digest256?
   /// The small batches that were decoded ahead.
@@ -284,8 +286,7 @@ package struct LedgerState: ~Copyable, Sendable {
     from start: Int, in records: borrowing RawSpan, _ accumulator: inout OutcomeAccumulator,
     _ outcomes: inout [Outcome]
   ) {
-    var overlay: Overlay = spareOverlay.take() ?? Overlay()
-    defer { spareOverlay = overlay }
+    var pending: PendingOperation = sparePending.take() ?? PendingOperation()
     let offset: Int = outcomes.count - decoded.count
     for first in stride(from: 0, to: decoded.count, by: Self.roundEventCount) {
       let end = min(first + Self.roundEventCount, decoded.count)
@@ -294,11 +295,12 @@ package struct LedgerState: ~Copyable, Sendable {
       while index < end {
         if decoded[index].parties.numbers != nil { index = settleUsual(index..<end, &accumulator) }
         guard index < end else { break }
-        outcomes[offset + index] = settle(index, in: records, &overlay, &accumulator)
+        outcomes[offset + index] = settle(index, in: records, &pending, &accumulator)
         index += 1
       }
       if collector.isCollecting { collectNames(first..<end, in: records) }
     }
+    sparePending = consume pending
   }
 
   /// The recent bookings, with those of the current batch up to its latest event.

@@ -46,8 +46,9 @@ extension AccountTable {
     openedNames.find(hash(ofName: name.span.bytes)) { self.name($0).elementsEqual(name) }
   }
 
-  /// Records that an account is opened.
-  mutating func noteOpened(_ number: Int) {
+  /// Records the name of an account, if that is opened.
+  mutating func noteIfOpened(_ number: Int) {
+    guard !accounts[number].terms.isUnopened else { return }
     let own: UnsafeBufferPointer<UInt8> = name(number)
     let hash: UInt32 = hash(ofName: UnsafeRawBufferPointer(own).bytes)
     guard openedNames.find(hash, where: { name($0).elementsEqual(own) }) == nil else { return }

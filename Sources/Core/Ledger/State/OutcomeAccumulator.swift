@@ -45,29 +45,32 @@ struct OutcomeAccumulator {
   }
 
   /// Adds the next event, an applied operation with an envelope: a word with its kind, then all
-  /// that it left in the overlay.
+  /// that it has read or set.
   mutating func mix(
-    _ overlay: borrowing Overlay, of kind: EventKind, _ hidden: borrowing HiddenFacts
+    _ pending: borrowing PendingOperation, of kind: EventKind, in ledger: borrowing LedgerState
   ) {
     mix(UInt64(OutcomeCode.applied.rawValue) | UInt64(kind.rawValue) << 24)
-    for currency in overlay.currencies {
+    for currency in pending.currencies {
       mix(UInt64(currency.packed))
       guard currency.isWide else { continue }
       mix(UInt64(currency.codeBits >> 64))
       mix(UInt64(truncatingIfNeeded: currency.codeBits))
     }
-    for slot in overlay.slots {
-      guard let state = slot.state else { continue }
+    for slot in pending.slots.elements {
+      guard let number = slot.number else { continue }
       mix(atMost: 2 * ByteOutput.varintByteCountMax + AccountState.byteCountMax) { output in
-        output.wideVarint(state.sums.balance)
-        state.write(to: &output)
+        output.wideVarint(ledger.accounts.balance(number))
+        AccountState.write(
+          ledger.accounts.sums(number), ledger.accounts.terms(number),
+          openHoldCount: ledger.accounts.openHoldCount(number), ledger.accounts.allowances(number),
+          to: &output)
       }
     }
-    for facts in overlay.steps {
-      let own = facts.renumbered { hidden.number($0) }
+    for facts in pending.steps.elements {
+      let own = facts.renumbered { ledger.hidden.number($0) }
       mix(atMost: StepFacts.byteCountMax) { own.write(to: &$0) }
     }
-    for (hold, shares) in overlay.shares {
+    for (hold, shares) in pending.shares {
       mix(hold.rawValue)
       mix(atMost: HoldShares.byteCountMax) { shares?.write(to: &$0) }
     }

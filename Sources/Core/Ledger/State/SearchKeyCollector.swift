@@ -150,13 +150,12 @@ extension LedgerState {
   ) {
     collector.reserve(paymentCount: operation.steps.count + Self.roundEventCount)
     for place in operation.steps {
-      let step = decodedSteps[place].stated
       if let (sender, receiver) = decodedSteps[place].parties.numbers {
         noteName(of: sender, event)
         noteName(of: receiver, event)
       } else {
         let hash: SipHash = collector.keys.hash
-        hash.names(of: step, in: records) { collector.noteName($0, event) }
+        hash.names(of: decodedSteps[place].stated, in: records) { collector.noteName($0, event) }
       }
     }
   }

@@ -78,7 +78,9 @@ extension LedgerState {
       return false
     }
     return HoldCounts(
-      openCount: steps.openHoldCount, oldestNanoseconds: oldest, endedCounts: endedHoldCounts)
+      openCount: steps.openHoldCount, oldestNanoseconds: oldest,
+      endedCounts: Dictionary(
+        uniqueKeysWithValues: zip(HoldState.allCases, endedHoldCounts).filter { $1 > 0 }))
   }
 
   /// The number of steps that moved money: payments, captures, refunds, and such members of groups.

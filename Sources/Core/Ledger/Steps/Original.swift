@@ -13,6 +13,12 @@ struct Original: Sendable {
   var fingerprint: UInt64?
 }
 
+/// The id and the event of an applied operation that a step names.
+struct OriginalID: BitwiseCopyable {
+  let key: TransactionKey
+  let sequence: EventSequence
+}
+
 /// The search for originals that the ledger's memory does not describe. It reads files; any thread
 /// may run it.
 package struct OriginalSearch: Sendable {
@@ -100,12 +106,14 @@ extension LedgerState {
       let ahead = min(place + Self.lookahead, decodedSteps.count - 1)
       transactions.prefetch(decodedSteps[ahead].position)
       guard !decodedSteps[place].stated.original.isEmpty else { continue }
-      let step = decodedSteps[place]
-      let entry = transactions.locate(step.original, at: step.position).entry
-      guard entry.isEmpty || step.stated.mayNamePayment && !steps.has(entry.sequence) else {
-        continue
+      let position: UInt64 = decodedSteps[place].position
+      let entry = transactions.locate(decodedSteps[place].original, at: position).entry
+      if !entry.isEmpty, entry.code == .applied {
+        decodedSteps[place].originalSequence = entry.sequence
       }
-      add(StepName(step.stated, in: records).id, entry, at: step.position, to: &search)
+      guard entry.isEmpty || decodedSteps[place].stated.mayNamePayment && !steps.has(entry.sequence)
+      else { continue }
+      add(StepName(decodedSteps[place].stated, in: records).id, entry, at: position, to: &search)
     }
     guard !search.isEmpty else { return }
     guard readsFiles, past != nil else { throw .mustReadFiles }
@@ -114,15 +122,20 @@ extension LedgerState {
   }
 
   /// Returns the applied operation that a step of the batch names, or nil if there is none.
-  func original(of step: DecodedStep, in records: borrowing RawSpan) -> Original? {
-    if !originals.isEmpty, let found = originals[step.original] { return found }
-    guard let sequence = recentSequence(ofOriginal: step) else { return nil }
-    var original = Original(sequence: sequence)
-    if step.stated.mayNamePayment, sequence > lastSequence {
-      let event = decoded[Int(sequence.rawValue - lastSequence.next.rawValue)]
-      original.payment = payment(of: event, in: records)
+  func original(of step: DecodedStep) -> OriginalID? {
+    let found: EventSequence? = originals.isEmpty ? nil : originals[step.original]?.sequence
+    guard let sequence = found ?? recentSequence(ofOriginal: step) else { return nil }
+    return OriginalID(key: step.original, sequence: sequence)
+  }
+
+  /// Returns the record of an original, if that is a payment of this batch, or one that was read.
+  func payment(of original: OriginalID, in records: borrowing RawSpan) -> PaymentOperation? {
+    if let found = originals[original.key], found.sequence == original.sequence {
+      return found.payment
     }
-    return original
+    guard original.sequence > lastSequence else { return nil }
+    let index = Int(original.sequence.rawValue - lastSequence.next.rawValue)
+    return payment(of: decoded[index], in: records)
   }
 
   /// Returns the fingerprint of the applied operation that a step names, or nil if there is none.
@@ -134,6 +147,7 @@ extension LedgerState {
 
   /// Returns the event of the applied operation that a step names, if its id is in memory.
   func recentSequence(ofOriginal step: DecodedStep) -> EventSequence? {
+    if step.originalSequence > .zero { return step.originalSequence }
     let entry = transactions.locate(step.original, at: step.position).entry
     return !entry.isEmpty && entry.code == .applied ? entry.sequence : nil
   }

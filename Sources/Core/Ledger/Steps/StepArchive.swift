@@ -106,7 +106,7 @@ extension LedgerState {
   }
 
   /// Takes the facts that an event has set.
-  mutating func commit(_ changed: [StepFacts], of sequence: EventSequence) {
+  mutating func commit(_ changed: UnsafeBufferPointer<StepFacts>, of sequence: EventSequence) {
     let segment = results.isKept ? UInt32(results.sealed.count + 1) : 0
     for var facts in changed {
       if facts.segment != segment, facts.id.sequence != sequence {
@@ -118,7 +118,7 @@ extension LedgerState {
       facts.segment = segment
       let openCount: Int = steps.openHoldCount
       steps.set(facts)
-      if steps.openHoldCount < openCount { endedHoldCounts[facts.state, default: 0] += 1 }
+      if steps.openHoldCount < openCount { endedHoldCounts[Int(facts.state.rawValue)] += 1 }
     }
   }
 

@@ -100,6 +100,7 @@ package struct StepFacts: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Writes all but ``segment`` and ``revision``. HAZARD: the ledger's digest covers these bytes.
+  @inline(__always)
   func write(to output: inout ByteOutput) {
     output.integer(type.rawValue)
     output.varint(id.rawValue)

@@ -41,9 +41,42 @@ struct StepTable: Sendable {
 
     func facts(from id: StepID) -> ArraySlice<StepFacts> { facts[place(of: id)...] }
 
+    /// Adds facts, or replaces and returns those with their id.
+    @inline(__always)
+    mutating func set(_ new: StepFacts) -> StepFacts? {
+      segmentMax = max(segmentMax, new.segment)
+      if new.isOpenHold {
+        openHoldCount += 1
+      } else {
+        endedSegmentMin = min(endedSegmentMin, new.segment)
+      }
+      let place: Int = place(of: new.id)
+      guard place < facts.count else {
+        facts.append(new)
+        return nil
+      }
+      guard facts[place].id == new.id else {
+        facts.insert(new, at: place)
+        return nil
+      }
+      if facts[place].isOpenHold { openHoldCount -= 1 }
+      return exchange(&facts[place], with: new)
+    }
+
     func place(of id: StepID) -> Int {
-      guard let last = facts.last?.id, id <= last else { return facts.count }
-      return partition(facts.count) { facts[$0].id < id }
+      guard !facts.isEmpty, id <= facts[facts.count - 1].id else { return facts.count }
+      return facts.withUnsafeBufferPointer { facts in
+        let last: StepID = facts[facts.count - 1].id
+        let first: StepID = facts[0].id
+        guard id > first else { return 0 }
+        // The ids are spread about evenly, so a search that widens from an estimate reads little.
+        let spacing: UInt64 = (last.rawValue - first.rawValue) / UInt64(facts.count - 1)
+        var low: Int = min(Int((id.rawValue - first.rawValue) / spacing), facts.count - 1)
+        var high: Int = low
+        while facts[low].id > id { low = max(2 * low - high - 1, 0) }
+        while facts[high].id < id { high = min(2 * high - low + 1, facts.count - 1) }
+        return low + partition(high - low) { facts[low + $0].id < id }
+      }
     }
   }
 
@@ -104,7 +137,7 @@ struct StepTable: Sendable {
   /// Returns the chunk for the facts of an event; 0 also if there is none.
   private func chunkPlace(_ sequence: EventSequence) -> Int {
     // New facts belong to the last chunk.
-    if let first = chunks.last?.first, first <= sequence { return chunks.count - 1 }
+    if !isEmpty, chunks[chunks.count - 1].first <= sequence { return chunks.count - 1 }
     return max(partition(chunks.count) { chunks[$0].first <= sequence } - 1, 0)
   }
 
@@ -118,6 +151,14 @@ struct StepTable: Sendable {
   }
 
   subscript(id: StepID) -> StepFacts? { first(from: id).flatMap { $0.id == id ? $0 : nil } }
+
+  /// Returns the accounts of a step, unless that needs the ``spill``.
+  func parties(inMemoryOf id: StepID) -> Parties {
+    guard !isEmpty, !chunks[chunkPlace(id.sequence)].isSpilled, let facts = self[id] else {
+      return .none
+    }
+    return Parties(sender: facts.sender, receiver: facts.receiver)
+  }
 
   /// Returns whether there are facts of an event, or of a member of it.
   func has(_ sequence: EventSequence) -> Bool {
@@ -167,7 +208,7 @@ struct StepTable: Sendable {
       chunks[place] = loaded(chunks[place])
       resident.append(chunks[place].first)
     }
-    chunks[place].first = min(chunks[place].first, sequence)
+    if sequence < chunks[place].first { chunks[place].first = sequence }
     guard chunks[place].facts.count >= Self.fullCount,
       let last = chunks[place].facts.last?.id.sequence, last != sequence
     else { return place }
@@ -193,26 +234,10 @@ struct StepTable: Sendable {
   /// Adds facts, or replaces those with their id.
   mutating func set(_ facts: StepFacts) {
     let place = makeRoom(for: facts.id.sequence)
-    let inner = chunks[place].place(of: facts.id)
-    var old: StepFacts?
-    if inner < chunks[place].facts.count, chunks[place].facts[inner].id == facts.id {
-      old = chunks[place].facts[inner]
-      chunks[place].facts[inner] = facts
-    } else if inner == chunks[place].facts.count {
-      chunks[place].facts.append(facts)
-      count += 1
-    } else {
-      chunks[place].facts.insert(facts, at: inner)
-      count += 1
-    }
-    let change = (facts.isOpenHold ? 1 : 0) - (old?.isOpenHold == true ? 1 : 0)
-    chunks[place].openHoldCount += change
-    openHoldCount += change
-    chunks[place].segmentMax = max(chunks[place].segmentMax, facts.segment)
-    guard facts.isOpenHold else {
-      chunks[place].endedSegmentMin = min(chunks[place].endedSegmentMin, facts.segment)
-      return
-    }
+    let old: StepFacts? = chunks[place].set(facts)
+    if old == nil { count += 1 }
+    openHoldCount += (facts.isOpenHold ? 1 : 0) - (old?.isOpenHold == true ? 1 : 0)
+    guard facts.isOpenHold else { return }
     if openHoldCount == 1 { firstOpen = facts.id.sequence }
     guard facts.timeoutSeconds > 0 else { return }
     if let deadline = facts.deadlineNanoseconds {

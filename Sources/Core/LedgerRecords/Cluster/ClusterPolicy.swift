@@ -103,8 +103,10 @@ public enum PolicyKey: UInt16, CaseIterable, Sendable, Comparable {
 
 /// The current values of the rules that all nodes follow.
 public struct ClusterPolicy: Hashable, Sendable {
-  /// The values that events have set; all other rules have their defaults.
-  private var values: [PolicyKey: Int64] = [:]
+  /// The values that events have set, by the numbers of their keys. All other rules have their
+  /// defaults. The ledger reads some for each hold, where a dictionary would cost too much.
+  private var values = [Int64?](
+    repeating: nil, count: Int(PolicyKey.allCases.max()?.rawValue ?? 0) + 1)
 
   /// The rule `books.zone`; nil if no event has set it.
   package internal(set) var zoneName: String?
@@ -113,15 +115,15 @@ public struct ClusterPolicy: Hashable, Sendable {
   public init() {}
 
   /// The rule's current value.
-  public subscript(key: PolicyKey) -> Int64 { values[key] ?? Self.defaults(key) }
+  public subscript(key: PolicyKey) -> Int64 { values[Int(key.rawValue)] ?? Self.defaults(key) }
 
   /// Whether an event has set the rule.
-  public func isSet(_ key: PolicyKey) -> Bool { values[key] != nil }
+  public func isSet(_ key: PolicyKey) -> Bool { values[Int(key.rawValue)] != nil }
 
   /// Sets a rule. Precondition: the value is within the key's range.
   public mutating func set(_ key: PolicyKey, to value: Int64) {
     precondition(key.range.contains(value), "a policy value must be checked before it is set")
-    values[key] = value
+    values[Int(key.rawValue)] = value
   }
 
   private static func defaults(_ key: PolicyKey) -> Int64 {

@@ -169,7 +169,7 @@ package import PlainText
 
   /// Writes five varints: type, 0 or 1 + member, sender, receiver, and the held change (zigzag).
   /// An adjustment has its total as a sixth.
-  @inlinable package func write(to output: inout ByteOutput) {
+  @inlinable @inline(__always) package func write(to output: inout ByteOutput) {
     output.varint(UInt64(type.rawValue))
     output.varint(UInt64(memberMark))
     output.varint(UInt64(sender))

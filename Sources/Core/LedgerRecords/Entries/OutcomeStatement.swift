@@ -1,4 +1,4 @@
-package import Bytes
+public import Bytes
 
 /// What the ledger did with a client's record, as a receipt proves it.
 package struct OutcomeStatement: Hashable, Sendable {
@@ -35,7 +35,7 @@ package struct OutcomeStatement: Hashable, Sendable {
       heldChange = step?.heldChange ?? 0
       sender = named.sender
       receiver = named.receiver
-      minorUnits = named.entry.provenUnits
+      minorUnits = step?.provenUnits(moved: named.entry.minorUnits) ?? named.entry.minorUnits
     }
 
     /// What the step moved, reserved or released, as a decimal number.
@@ -53,7 +53,7 @@ package struct OutcomeStatement: Hashable, Sendable {
       let first = try reader.integer(UInt8.self, in: bytes)
       let mark = try reader.integer(UInt8.self, in: bytes)
       member = mark == 0 ? nil : Int(mark) - 1
-      let isWide = first & ByteWriter.wideStep != 0
+      let isWide = first & ByteOutput.wideStep != 0
       func amount() throws(DecodeError) -> Int128 {
         isWide
           ? try reader.integer(Int128.self, in: bytes)
@@ -66,7 +66,7 @@ package struct OutcomeStatement: Hashable, Sendable {
         isWide
         ? try reader.array(Int(try reader.integer(UInt8.self, in: bytes)), in: bytes)
         : try reader.array(Currency.codeByteCount, in: bytes).reversed()
-      guard let type = StepType(rawValue: first & ~ByteWriter.wideStep),
+      guard let type = StepType(rawValue: first & ~ByteOutput.wideStep),
         let currency = Currency(code: code, exponent: exponent),
         isWide != (currency.isNarrow(minorUnits) && currency.isNarrow(heldChange))
       else { throw .invalidField("outcome.step", offset: reader.offset) }
@@ -108,13 +108,15 @@ package struct OutcomeStatement: Hashable, Sendable {
   /// HAZARD: nodes sign a hash of these bytes, so they must stay as they are.
   package var bytes: [UInt8] {
     var writer = ByteWriter()
-    writer.decision(decision)
+    writer.append(atMost: ByteOutput.decisionByteCount) { $0.decision(decision) }
     for step in steps {
       step.sender.name.withUnsafeBufferPointer { sender in
         step.receiver.name.withUnsafeBufferPointer { receiver in
-          writer.step(
-            step.type, step.member, step.minorUnits, step.heldChange, step.sender.currency, sender,
-            receiver)
+          writer.append(atMost: ByteOutput.stepByteCountMax + sender.count + receiver.count) {
+            $0.step(
+              step.type, step.member, step.minorUnits, step.heldChange, step.sender.currency,
+              sender, receiver)
+          }
         }
       }
     }
@@ -122,43 +124,48 @@ package struct OutcomeStatement: Hashable, Sendable {
   }
 }
 
-extension Entry {
-  /// The amount that the entry's step has in an ``OutcomeStatement``.
-  package var provenUnits: Int128 { type == .adjustHold ? statedUnits : minorUnits }
+extension EntryStep {
+  /// Returns the amount that the step has in an ``OutcomeStatement``.
+  @inlinable package func provenUnits(moved: Int128) -> Int128 {
+    type == .adjustHold ? holdTotal : moved
+  }
 }
 
-extension ByteWriter {
+/// Writes the parts of an ``OutcomeStatement``.
+extension ByteOutput {
+  /// The length of the decision.
+  @inlinable package static var decisionByteCount: Int { 4 }
+  /// The maximum length of a step without the names of its accounts.
+  @inlinable package static var stepByteCountMax: Int { 55 }
   /// The bit of a step's first byte that marks its wide form.
   fileprivate static let wideStep: UInt8 = 0x80
 
-  /// Appends the beginning of an ``OutcomeStatement``.
+  /// Writes the beginning of a statement.
   package mutating func decision(_ decision: Rejection) { integer(UInt32(decision.word)) }
 
-  /// Appends one step of an ``OutcomeStatement``.
+  /// Writes one step of a statement.
   package mutating func step(
     _ type: StepType, _ member: Int?, _ moved: Int128, _ heldChange: Int128, _ currency: Currency,
     _ sender: UnsafeBufferPointer<UInt8>, _ receiver: UnsafeBufferPointer<UInt8>
   ) {
     let isNarrow = currency.isNarrow(moved) && currency.isNarrow(heldChange)
-    append(atMost: 55 + sender.count + receiver.count) { output in
-      output.integer(type.rawValue | (isNarrow ? 0 : Self.wideStep))
-      output.integer(UInt8(member.map { $0 + 1 } ?? 0))
-      if isNarrow {
-        output.integer(Int64(moved))
-        output.integer(Int64(heldChange))
-        output.integer(currency.packed)
-      } else {
-        output.integer(moved)
-        output.integer(heldChange)
-        var code = currency.code
-        output.integer(UInt8(currency.exponent))
-        output.integer(UInt8(code.utf8.count))
-        code.withUTF8 { output.append(UnsafeRawBufferPointer($0)) }
-      }
-      output.integer(UInt16(sender.count))
-      output.append(UnsafeRawBufferPointer(sender))
-      output.integer(UInt16(receiver.count))
-      output.append(UnsafeRawBufferPointer(receiver))
+    integer(type.rawValue | (isNarrow ? 0 : Self.wideStep))
+    integer(UInt8(member.map { $0 + 1 } ?? 0))
+    if isNarrow {
+      integer(Int64(moved))
+      integer(Int64(heldChange))
+      integer(currency.packed)
+    } else {
+      integer(moved)
+      integer(heldChange)
+      var code = currency.code
+      integer(UInt8(currency.exponent))
+      integer(UInt8(code.utf8.count))
+      code.withUTF8 { append(UnsafeRawBufferPointer($0)) }
     }
+    integer(UInt16(sender.count))
+    append(UnsafeRawBufferPointer(sender))
+    integer(UInt16(receiver.count))
+    append(UnsafeRawBufferPointer(receiver))
   }
 }

@@ -9,7 +9,7 @@ struct SharedTotal: Sendable {
 }
 
 /// The rules of a group's total.
-extension Overlay {
+extension PendingOperation {
   /// Returns the minor units that a `"rest"` leg in a currency asks for, or nil for another step.
   mutating func rest(for step: OperationStep, in currency: Currency) throws(Rejection) -> Int128? {
     guard let form = step.rest else { return nil }

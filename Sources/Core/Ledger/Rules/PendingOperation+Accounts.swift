@@ -2,37 +2,39 @@ import LedgerRecords
 import Bytes
 
 /// The rules of accounts, currencies and periods.
-extension Overlay {
+extension PendingOperation {
   /// Opens an account. One that is adopted keeps its state, and whatever the opening leaves out.
   mutating func openAccount(
-    _ opening: OpenAccount, by principal: [UInt8]?, over ledger: borrowing LedgerState
+    _ opening: OpenAccount, by principal: [UInt8]?, in ledger: inout LedgerState
   ) throws(Rejection) {
-    let slot = slot(opening.account, over: ledger)
+    let slot = slot(opening.account, in: &ledger)
     // An account with other decimals is not found, so this check must precede its creation.
-    try checkDecimals(of: opening.account.currency, over: ledger)
+    try checkDecimals(of: opening.account.currency, in: ledger)
     var terms = AccountTerms()
-    if let state = slots[slot].state {
-      try checkAdoption(of: state, named: opening.account.name, by: principal, over: ledger)
+    if let number = slots[slot].number {
+      let state: AccountState = ledger.accounts.state(number)
+      try checkAdoption(of: state, named: opening.account.name, by: principal, in: ledger)
       terms = state.terms
       terms.isUnopened = false
       terms.version &+= 1
     } else {
-      try checkRoom(for: 1, over: ledger)
+      try checkRoom(for: 1, in: ledger)
     }
 
     terms.floor = opening.floor
     terms.ceiling = opening.ceiling ?? terms.ceiling
     if opening.metadata != nil { terms.metadataSequence = sequence }
-    openIfNew(slot, over: ledger)
-    set(terms, of: slot)
-    if let spending = opening.spending { apply(spending, to: slot, over: ledger) }
+    openIfNew(slot, in: &ledger)
+    set(terms, of: slot, in: &ledger)
+    if let spending = opening.spending { apply(spending, to: slot, in: &ledger) }
   }
 
   mutating func change(
-    _ change: ChangeAccount, over ledger: borrowing LedgerState
+    _ change: ChangeAccount, in ledger: inout LedgerState
   ) throws(Rejection) {
-    let slot = slot(change.account, over: ledger)
-    guard let state = slots[slot].state else { throw unknown(slot, nil, over: ledger) }
+    let slot = slot(change.account, in: &ledger)
+    guard let number = slots[slot].number else { throw unknown(slot, nil, in: ledger) }
+    let state: AccountState = ledger.accounts.state(number)
     var terms = state.terms
     guard change.expectedVersion ?? terms.version == terms.version else {
       throw Rejection(.versionDiffers)
@@ -41,7 +43,7 @@ extension Overlay {
       throw Rejection(.stateStricter)
     }
     // Nothing can leave a closed account, and no hold on it can be captured.
-    if change.status == .closed, checksLimits(of: slot, over: ledger) {
+    if change.status == .closed, checksLimits(of: slot, in: ledger) {
       guard state.sums.balance == 0 else { throw Rejection(.balanceNotZero) }
       guard state.openHoldCount == 0 else { throw Rejection(.holdsOpen) }
     }
@@ -54,24 +56,24 @@ extension Overlay {
     if let metadata = change.metadata {
       terms.metadataSequence = metadata.isEmpty ? .zero : sequence
     }
-    if let spending = change.spending { apply(spending, to: slot, over: ledger) }
+    if let spending = change.spending { apply(spending, to: slot, in: &ledger) }
     terms.version &+= 1
-    set(terms, of: slot)
+    set(terms, of: slot, in: &ledger)
   }
 
   mutating func define(
-    _ definition: DefineCurrency, over ledger: borrowing LedgerState
+    _ definition: DefineCurrency, in ledger: borrowing LedgerState
   ) throws(Rejection) {
-    guard fixed(definition.currency, over: ledger) == nil else { throw Rejection(.currencyExists) }
-    try checkDecimals(of: definition.currency, over: ledger)
-    fix(definition.currency, over: ledger)
+    guard fixed(definition.currency, in: ledger) == nil else { throw Rejection(.currencyExists) }
+    try checkDecimals(of: definition.currency, in: ledger)
+    fix(definition.currency, in: ledger)
   }
 
   /// Applies a `check` leg, which sees the effects of earlier legs and changes nothing.
-  mutating func check(_ check: CheckOperation, over ledger: borrowing LedgerState) throws(Rejection)
-  {
-    let slot = slot(check.account, over: ledger)
-    guard let sums = slots[slot].state?.sums else { throw unknown(slot, nil, over: ledger) }
+  mutating func check(_ check: CheckOperation, in ledger: inout LedgerState) throws(Rejection) {
+    let slot = slot(check.account, in: &ledger)
+    guard exists(slot) else { throw unknown(slot, nil, in: ledger) }
+    let sums: AccountSums = sums(of: slot, in: ledger)
     for (field, value) in check.conditions {
       let holds =
         switch field {
@@ -86,8 +88,7 @@ extension Overlay {
     }
   }
 
-  mutating func close(_ closing: ClosePeriod, over ledger: borrowing LedgerState) throws(Rejection)
-  {
+  mutating func close(_ closing: ClosePeriod, in ledger: borrowing LedgerState) throws(Rejection) {
     if let closed = ledger.cluster.closedThrough, closing.through <= closed {
       throw Rejection(.periodClosed, of: .through)
     }
@@ -109,8 +110,8 @@ extension Overlay {
   }
 
   /// Rejects a currency whose code has other decimals, and a new one that has no room.
-  func checkDecimals(of currency: Currency, over ledger: borrowing LedgerState) throws(Rejection) {
-    if let fixed = fixed(currency, over: ledger) {
+  func checkDecimals(of currency: Currency, in ledger: borrowing LedgerState) throws(Rejection) {
+    if let fixed = fixed(currency, in: ledger) {
       guard fixed == currency else { throw Rejection(.exponentMismatch) }
     } else if currency.isWide {
       let count = ledger.currencyList.wideCount + currencies.count(where: \.isWide)
@@ -119,9 +120,9 @@ extension Overlay {
   }
 
   /// Rejects `count` new accounts if the ledger has no room for them.
-  func checkRoom(for count: Int, over ledger: borrowing LedgerState) throws(Rejection) {
+  func checkRoom(for count: Int, in ledger: borrowing LedgerState) throws(Rejection) {
     precondition((0...2).contains(count), "a step names two accounts")
-    guard accountCount(over: ledger) + count <= AccountKey.countMax else {
+    guard ledger.accounts.count + ledger.hidden.accountCount + count <= AccountKey.countMax else {
       throw Rejection(.accountsFull)
     }
   }
