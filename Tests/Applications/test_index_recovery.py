@@ -178,22 +178,62 @@ def test_a_crash_in_a_checkpoint_needs_the_whole_write_ahead_log(start):
         assert books.cluster.said().count("it is rebuilt") == lost
 
 
+def start_below_the_reserve(books):
+    cluster = books.cluster
+    cluster.settings = [
+        f"storage.reserve_bytes={min(shutil.disk_usage(books.folder).free * 3, 1 << 40)}"
+    ]
+    cluster.start(0)
+    eventually(lambda: (found := cluster.ask("/readyz")) and "disk" in found.text)
+
+
 def test_below_the_reserve_it_serves_what_it_has_and_does_not_grow(start):
     cluster = start(1)
     books = Books(cluster)
     books.pay()
     books.check()
     cluster.processes[0].end(signal.SIGTERM)
-    cluster.settings = [
-        f"storage.reserve_bytes={min(shutil.disk_usage(books.folder).free * 3, 1 << 40)}"
-    ]
-    cluster.start(0)
-    eventually(lambda: (found := cluster.ask("/readyz")) and "disk" in found.text)
+    start_below_the_reserve(books)
     books.check()
     shutil.rmtree(books.folder)
     eventually(lambda: "disk is full" in cluster.said())
     assert cluster.ask("/v1/periods", waits=False).json()["code"] == "index_building"
     assert sum(path.stat().st_size for path in books.folder.iterdir()) == 0
+
+
+def test_sums_do_not_wait_for_a_run_that_has_no_room(start):
+    cluster = start(1)
+    books = Books(cluster)
+    for is_last in False, True:
+        books.pay()
+        books.check()
+        cluster.processes[0].end(signal.SIGTERM)
+        if not is_last:
+            cluster.restart()
+    min((books.folder / "terms").iterdir()).unlink()
+    start_below_the_reserve(books)
+    eventually(lambda: "indexing has stalled" in cluster.said())
+    with cluster.http() as http:
+        assert len(read(http, "/v1/trial-balance", prefix="c/")["rows"]) == books.count
+    search = cluster.ask("/v1/operations?reference=r", waits=False).json()
+    assert search["code"] == "index_building"
+    assert "stalled" in search["error"]
+    cluster.settings = []
+    books.restart(signal.SIGTERM)
+    books.check()
+
+
+def test_a_stalled_index_reports_only_what_it_has_committed(start):
+    cluster = start(1)
+    books = Books(cluster)
+    books.pay()
+    books.check()
+    books.pay()
+    cluster.kill(0)
+    start_below_the_reserve(books)
+    problem = cluster.ask("/v1/trial-balance", waits=False).json()
+    assert problem["code"] == "index_building"
+    assert problem["indexed_sequence"] < problem["last_sequence"]
 
 
 def test_an_index_that_is_ahead_of_the_ledger_gives_no_partial_page(start):

@@ -120,7 +120,7 @@ extension BookIndex {
       503, "index_building",
       "This node's index has \(reached.rawValue) of \(wanted.rawValue) events"
         + (now.reached > node.publishedEnd().sequence ? ", but the node is still catching up" : "")
-        + (now.failure == nil ? "" : ", and indexing has stalled: the node's log says why")
+        + (now.hasStalled ? ", and indexing has stalled: the node's log says why" : "")
         + "; retry, or try another node",
       retryAfterSeconds: 1)
     problem.progress = [reached.rawValue, wanted.rawValue]

@@ -24,6 +24,8 @@ package final class BookIndex: Sendable {
   /// The open run is sealed at least this often, so that a start after a crash reads no segment
   /// that has been archived.
   private static let sealInterval = Duration.seconds(3600)
+  /// The pause after a seal has failed.
+  private static let sealRetryInterval = Duration.seconds(5)
 
   /// An index that is more than this many events behind may not use the disk's reserve.
   static let shortLagCountMax: UInt64 = 1 << 20
@@ -70,7 +72,7 @@ package final class BookIndex: Sendable {
     let end = node.publishedEnd().sequence
     return IndexState(
       lagCount: end.rawValue - min(now.reached, end).rawValue, byteCount: now.byteCount,
-      isStopped: now.failure != nil)
+      isStopped: now.hasStalled)
   }
 
   /// Returns the free space that the index must leave on the disk. It may use a part of the reserve
@@ -111,10 +113,9 @@ package final class BookIndex: Sendable {
     let isNew = progress.withLock { progress in
       progress.books.ready = nil
       progress.search.ready = nil
-      if isDamage {
-        progress.reached = .zero
-        progress.isDamaged = false
-      }
+      // Closing the store has dropped what was not committed.
+      progress.reached = isDamage ? .zero : min(progress.reached, progress.written)
+      if isDamage { progress.isDamaged = false }
       return exchange(&progress.failure, with: failure) != failure
     }
     if isDamage {
@@ -174,7 +175,8 @@ package final class BookIndex: Sendable {
     }
     let indexer = Indexer(store, runs: runs, terms: terms, node: node, thread: writers)
     var commitTime = ContinuousClock.now
-    var sealTime = ContinuousClock.now
+    var sealTime: ContinuousClock.Instant = .now + Self.sealInterval
+    var sealRetryTime = ContinuousClock.now
     var hasChanges = false
     progress.withLock { $0.written = store.state.sequence }
     publish(store, indexer, hasChanges: false)
@@ -182,14 +184,14 @@ package final class BookIndex: Sendable {
     var ahead: WindowAhead?
     while !Task.isCancelled, runs?.isDamaged != true {
       store.keepFree(keptByteCount)
-      if let runs, runs.isSealDue || .now > sealTime + Self.sealInterval {
-        do { try await seal(runs) } catch { if runs.isSealDue { throw error } }
-        sealTime = .now
+      if let runs, runs.isSealDue && .now >= sealRetryTime || .now > sealTime {
+        if await !trySeal(runs) { sealRetryTime = .now + Self.sealRetryInterval }
+        sealTime = .now + Self.sealInterval
       }
       let end: AppliedEnd = node.publishedEnd()
       let window: IndexWindow? = try await next(for: indexer, through: end, &ahead)
       if let window, try await indexer.add(window) { hasChanges = true }
-      queue.remove(through: indexer.end)
+      queue.remove(through: indexer.position)
       let stored: EventSequence = store.state.sequence
       let now: IndexProgress = progress.withLock { $0 }
       guard !now.isDamaged else { throw StoreDamage() }
@@ -263,6 +265,7 @@ package final class BookIndex: Sendable {
   private func closeRuns() async {
     let runs: TermIndex? = progress.withLock {
       $0.search.ready = nil
+      $0.isSealOverdue = false
       return $0.runs.take()
     }
     guard let runs else { return }
@@ -271,6 +274,20 @@ package final class BookIndex: Sendable {
       try? await seal(runs)
       try? await writers.runBelowPayments { runs.close() }
     }.value
+  }
+
+  /// Returns false if the open run could not be sealed. If it is full, searches then wait for the
+  /// next attempt, while the store goes on alone.
+  private func trySeal(_ runs: TermIndex) async -> Bool {
+    do { try await seal(runs) } catch {
+      guard runs.isSealDue, !Task.isCancelled else { return false }
+      if !progress.withLock({ exchange(&$0.isSealOverdue, with: true) }) {
+        logger.error("indexing has stalled", metadata: ["reason": "\(error)"])
+      }
+      return false
+    }
+    progress.withLock { $0.isSealOverdue = false }
+    return true
   }
 
   private func seal(_ runs: TermIndex) async throws {
@@ -290,7 +307,7 @@ package final class BookIndex: Sendable {
   private func next(for indexer: Indexer, through end: AppliedEnd, _ ahead: inout WindowAhead?)
     async throws -> IndexWindow?
   {
-    let after: EventSequence = indexer.end
+    let after: EventSequence = indexer.position
     guard after < end.sequence else { return nil }
     func read(after sequence: EventSequence) -> Task<IndexWindow, any Error> {
       Task { [limit = indexer.limit(after: sequence)] in

@@ -36,6 +36,8 @@ struct IndexProgress {
   var reached = EventSequence.zero
   /// Why the index does not continue, for the node's log.
   var failure: String?
+  /// Whether the runs take no events because the open one could not be written.
+  var isSealOverdue: Bool = false
   /// Whether a read has found damage in the store.
   var isDamaged: Bool = false
   var byteCount: Int = 0
@@ -43,6 +45,8 @@ struct IndexProgress {
   var isStopping: Bool = false
   /// The reads in progress.
   var snapshots: [OpenSnapshot] = []
+
+  var hasStalled: Bool { failure != nil || isSealOverdue }
 
   subscript(part: IndexPart) -> Position {
     get { part == .books ? books : search }

@@ -37,6 +37,9 @@ final class Indexer: Sendable {
   /// The last event that both the store and the runs have.
   var end: EventSequence { min(store.state.sequence, runs?.end ?? store.state.sequence) }
 
+  /// The event that the next window follows. The store does not wait for runs that are full.
+  var position: EventSequence { runs?.isSealDue == true ? store.state.sequence : end }
+
   /// Returns where a window after an event must end at the latest, so that it is wholly new or
   /// wholly known to the store, and to the runs.
   func limit(after sequence: EventSequence) -> EventSequence {
@@ -44,12 +47,12 @@ final class Indexer: Sendable {
       .filter { $0 > sequence }.min() ?? EventSequence(.max)
   }
 
-  /// Adds the window that follows ``end``. Returns whether the store has something new to commit.
+  /// Adds the window that follows ``position``. Returns whether the store has something to commit.
   func add(_ window: IndexWindow) async throws -> Bool {
-    precondition(window.start == end && window.end <= limit(after: end), "the window follows")
+    precondition(window.start == position && window.end <= limit(after: position))
     let named: NamedAccounts = try await namedAccounts(of: window)
     let isNewToStore: Bool = window.start == store.state.sequence
-    let runs: TermIndex? = window.start == runs?.end ? runs : nil
+    let runs: TermIndex? = window.start == runs?.end && runs?.isSealDue == false ? runs : nil
     let inherited: [[UInt64]?] = runs == nil ? [] : try await inheritedTexts(in: window)
     try await thread.runBelowPayments { [store] in
       store.add(named: named)
