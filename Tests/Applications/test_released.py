@@ -217,7 +217,10 @@ def test_stored_operations_keep_their_answers_and_digests(commit, removed, start
     for path, old in expected["answers"].items():
         assert keeps(old, read(http, path)), path
     said = (tmp_path / "node0.log").read_text()
-    assert "corrupted" not in said and (commit != "b36240ce" or "is rebuilt" not in said)
+    assert "corrupted" not in said
+    # Only the index has another format, and it is rebuilt once.
+    if commit == "b36240ce" and not removed:
+        assert said.count("is rebuilt") == said.count("the index is of another release") == 1
     answers = http.post("/v1/operations", json=expected["sent"]).json()
     for sent, answer in zip(expected["sent"], answers, strict=True):
         old = expected["answers"][f"/v1/operations/{sent['transaction_id']}"]
