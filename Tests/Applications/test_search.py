@@ -1,6 +1,7 @@
 """`GET /v1/operations`, accounts by metadata, and their index."""
 
 import json
+import os
 import random
 import shutil
 import signal
@@ -221,10 +222,10 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
     def runs():
         return sorted(path.parent.glob("terms/*.terms"))
 
-    def scatter():
-        for file in [path, *runs()]:
+    def scatter(*files):
+        for file in files:
             data = bytearray(file.read_bytes())
-            for page in range(8 * 4096 if file == path else 0, len(data) - 4096, 4096):
+            for page in range(0, len(data) - 4096, 4096):
                 data[page + rng.randrange(4096)] ^= 4
             file.write_bytes(data)
 
@@ -233,8 +234,9 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         (signal.SIGKILL, lambda: flip(f"{path}-wal")),
         (signal.SIGTERM, lambda: None),
         (signal.SIGTERM, lambda: runs()[0].unlink()),
-        (signal.SIGTERM, scatter),
-        (signal.SIGTERM, lambda: path.write_bytes(path.read_bytes()[: 9 * 4096])),
+        (signal.SIGTERM, lambda: scatter(*runs())),
+        (signal.SIGTERM, lambda: scatter(path)),
+        (signal.SIGTERM, lambda: os.truncate(path, path.stat().st_size // 2)),
         (signal.SIGKILL, lambda: shutil.rmtree(path.parent)),
     ]:
         cluster.processes[0].send_signal(end)
@@ -243,7 +245,7 @@ def test_a_thousand_searches_equal_those_in_postgresql(guarded, relay, database)
         cluster.restart()
         compare(size(33, quick=12))
     assert hit_count > size(500, quick=180)
-    assert cluster.said().count("it is rebuilt") >= 2
+    assert cluster.said().count("it is rebuilt") >= 3
 
 
 def test_one_search_finds_an_order_as_look_ups_show_it(start):
