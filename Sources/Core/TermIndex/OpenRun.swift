@@ -140,7 +140,7 @@ struct OpenRun: Sendable {
         events: words.map { firstEvent + Self.offset(in: $0) },
         covered: firstEvent..<end.sequence.rawValue + 1)
     }
-    let word: Int = Int(key.event - firstEvent) / 64 / Self.readWordCount * Self.readWordCount
+    let word = Int(key.event - firstEvent) / 64 / Self.readWordCount * Self.readWordCount
     let words: Range<Int> = word..<word + Self.readWordCount
     let first: UInt64 = firstEvent + UInt64(64 * word)
     return Postings(

@@ -115,6 +115,7 @@ package final class TermIndex: Sendable {
   /// Ends the merges, and removes the damaged runs. Only searches may follow.
   package func close() {
     isClosed.store(true, ordering: .relaxed)
+    // Listing the files waits until the merges have ended.
     _ = storage.ranges()
     for run in state.withLock({ $0.runs }) where run.isLost { storage.remove(run.identity.events) }
   }

@@ -215,8 +215,8 @@ package final class BookIndex: Sendable {
     }
   }
 
-  /// Tells the readers how far the index has come. `hasChanges` says that the store has not
-  /// committed everything.
+  /// Publishes the index's positions to the readers. `hasChanges` is true if the store has
+  /// uncommitted changes.
   private func publish(_ store: StoreWriter, _ indexer: Indexer, hasChanges: Bool) {
     let reached: EventSequence = indexer.end
     let byteCount: Int = store.byteCount + (progress.withLock { $0.runs }?.byteCount ?? 0)
